@@ -103,7 +103,7 @@ func (c *clerk) approve(texts ...string) {
 func (c *clerk) decide(serial, as string, targets ...string) string {
 	c.t.Helper()
 	c.await(`window.found = [...document.querySelectorAll(".decision")].find(e => `+
-		`e.closest("tr").cells[1].innerText == %q)?.id`, serial)
+		`e.closest("tr").cells[0].innerText == %q)?.id`, serial)
 	id, err := runAction(c.browser, chromedp.Evaluate[string]("found"))
 	must(c.t, err)
 	within := fmt.Sprintf("[id=%q] ", id)
@@ -126,9 +126,23 @@ func (c *clerk) submit(texts ...string) {
 	c.approve(texts...)
 }
 
+func (c *clerk) unfold() {
+	c.t.Helper()
+	c.await(`$("#money-more").open = true`)
+}
+
+// confirmCopyUnpaid cancels the assumed order that a return leaves after a copy.
+func (c *clerk) confirmCopyUnpaid(reference string) {
+	c.t.Helper()
+	c.see("#step-review", "确认副本未付")
+	c.click("#cancel-" + reference + "-0")
+	c.submit("批准即确认付款清单的副本均未支付")
+}
+
 // undo reverses the first row that has a text.
 func (c *clerk) undo(text string) {
 	c.t.Helper()
+	c.unfold()
 	c.await(`[...document.querySelectorAll("[data-act=reverse]:enabled")].find(e => `+
 		`e.closest("tr").innerText.includes(%q) && !e.click())`, text)
 	c.fillForm("dialog", "有误")
@@ -158,7 +172,9 @@ func TestBankStatementInBrowser(t *testing.T) {
 	const debit, credit, markup, bureau = "甲类", "贷", "<marquee>B4</marquee>", "7700000000000001"
 	c := startClerk(t)
 	january, february, payee := c.january.Reference, c.february.Reference, topology.BankAccount(c.january.Peer).Number
-	c.see("#step-review", "应付：2 笔，¥240.00", "清算中心：北京")
+	c.see("#step-review", "本区应付（2 笔）", "¥240.00", "下一步：请下载付款清单")
+	c.await(`!$("main .empty") && !$("main").innerText.includes("往来余额")`)
+	c.takePictures("money-start")
 
 	t.Log("an unrelated debit to the payee needs no approval, and blocks nothing")
 	c.book(debit, "987654.32", "B1", payee, "异地就医清算")
@@ -187,8 +203,9 @@ func TestBankStatementInBrowser(t *testing.T) {
 	c.refresh()
 	c.takePictures("money-open")
 	c.submit(january, february, bureau)
-	c.see("#step-review", "尚未匹配完毕：0 笔")
-	c.see("main", "已匹配的银行流水", "已付，待收款方确认", "其他业务", "往来余额")
+	c.see("#step-review", "下一步：请等待收款方确认")
+	c.unfold()
+	c.see("main", "清算中心：北京", "副本 1 份", "已匹配的银行流水", "已付，待收款方确认", "其他业务", "往来余额")
 	c.await(`!$(".decision") && !$("main").innerText.includes("撤回确认")`)
 	c.wantList("", false)
 
@@ -198,14 +215,18 @@ func TestBankStatementInBrowser(t *testing.T) {
 	c.uploadStatement(c.statement)
 	c.approve("新增 2 笔")
 	c.wantList("", false)
-	c.see(c.decide("B5", "other"), "对方账号属于：", "请先向银行核实")
+	c.see("main", "银行注明“退汇”", "来自统筹区 "+c.january.Peer, "退回：如 "+january+"-1")
+	c.see(c.decide("B5", "other"), "请先向银行核实")
 	c.enterValue(c.decide("B6", "return", february+"-1")+"input", "input", "5.00")
-	c.takePicture("money-return")
+	c.takePictures("money-return")
 	c.submit(payee, "¥5.00")
+	c.wantList("", false)
+	c.confirmCopyUnpaid(february)
 	c.wantList("160.00", false)
 	c.undo("B5")
 	c.decide("B5", "return", january+"-1")
 	c.submit(january)
+	c.confirmCopyUnpaid(january)
 	c.wantList("80.00", false)
 	c.see("#step-list", february)
 
@@ -218,9 +239,10 @@ func TestBankStatementInBrowser(t *testing.T) {
 // cancelAndUndo cancels both new orders and restores one. It then withdraws a confirmation by hand.
 func (c *clerk) cancelAndUndo() {
 	x := c.january
+	c.unfold()
 	c.click("#cancel-" + x.Reference + "-2")
 	c.click("#cancel-" + c.february.Reference + "-2")
-	c.submit()
+	c.submit("确认副本未付")
 	c.undo(x.Reference + "-2")
 	c.wantList("160.00", false)
 

@@ -100,7 +100,7 @@ func TestBankCommands(t *testing.T) {
 	bj.await("version was accepted|1 to 128", "reconcile accept --peer 310000 h-310000-a-1")
 	bj.want("no unpaid transfer", "clearing instruct --out", path("list.csv"))
 	bj.await("310000  closed", "reconcile close --day "+day.String())
-	bj.await(`Next step: Run gateway clearing instruct.*\n$`, "clearing run")
+	bj.await(`Still to pay: ¥1234.50.\n(.*\n)?Next step: Run gateway clearing instruct`, "clearing run")
 	bj.want("(?s)no file was written.*LEFT OUT.*no bank account", "clearing instruct --out", path("list.csv"))
 	f.publishDirectory(addBankAccounts, home, origin)
 	bj.want("must end in", "clearing instruct --out", path("list.pdf"))
@@ -111,7 +111,8 @@ func TestBankCommands(t *testing.T) {
 		reference+",1234.50,")
 	bj.want("! COPY", "clearing instruct --out", path("copy.xlsx"))
 	wantFile("copy.xlsx", "sheet1.xml")
-	bj.want("(?s)instructed 2.*Next step: When the bank", "clearing show")
+	bj.want("(?s)Next step: When the bank.*--keep.*instructed 2", "clearing show")
+	bj.want("unpaid, 副本 copies 1", "clearing show --all")
 
 	f.require(os.WriteFile(path("bank.csv"), makeBankStatement("甲类", reference), 0o600),
 		os.WriteFile(path("bank.yaml"), []byte("command: clearing match\nvalues: {借贷标志: {甲类: debit}}\n"), 0o600))
@@ -122,7 +123,8 @@ func TestBankCommands(t *testing.T) {
 	bj.want("export it from the bank again", "clearing match", path("damaged.csv"), "--mapping", path("bank.yaml"))
 	bj.want("(?s)Done: match.*1 are new.*counts for transfer "+reference, "clearing match", match...)
 	bj.want("nothing new.*1 were matched before", "clearing match", match...)
-	bj.want("(?s)bank entries.*=B1.*balances.*Wait for the payee", "clearing show")
+	bj.want("(?s)Paid: ¥1234.50.*Wait for the payee.*bank entries.*=B1.*balances", "clearing show --all")
+	bj.want("Wait for the payee.*\n\n.*own transfers\n.*\n"+reference+".*\n\n.*\nAdd --all.*\n$", "clearing show")
 	bj.want("statement of", "clearing export --out", path("month.csv"))
 	wantFile("month.csv", ",'=B1,"+nameAccount(shanghai)+"\t,"+reference+",0.00,1234.50\r\n")
 
@@ -130,10 +132,11 @@ func TestBankCommands(t *testing.T) {
 	bj.want("Nothing can be reversed", "clearing reverse b-0 --reason wrong")
 	bj.want("Done: reverse a match", "clearing reverse --reason wrong "+reference)
 	entry := bj.want(`b-\w+`, "clearing show")
+	bj.want("(?s)付至统筹区 310000.*因为操作员已撤回.*assign "+entry+"=payment:"+reference, "clearing show --lang zh")
 	bj.want("no file was written|! COPY", "clearing instruct --out", path("open.csv"))
 	bj.want("Done", "clearing assign --reason checked "+entry+"=other "+reference+"-1=cancel")
-	bj.want("(?s)orders.*"+reference+"-1 [^\n]*canceled", "clearing show")
-	bj.want("(?s)other business.*"+entry, "clearing show")
+	bj.want("(?s)orders.*"+reference+"-1 [^\n]*canceled", "clearing show --all")
+	bj.want("(?s)other business.*"+entry, "clearing show --all")
 	bj.want("1 are new", "clearing match --keep 2 --keep 3", match...)
 	f.publishDirectory(func(d *federation.DirectoryData) {
 		for _, m := range d.Members {
@@ -206,7 +209,7 @@ func TestUploadedStatementNeedsTwo(t *testing.T) {
 		"甲类: debit\n    乙类: skip", 1)
 	home.want(staff["li"], http.MethodPost, path, upload(file, asked.Question.Answers[at].Mapping), http.StatusOK)
 	id, digest := home.propose(staff["li"], path, upload(file, asked.Question.Answers[at].Mapping, 2))
-	if act := get("wang", "acts/"+id); !strings.Contains(act, "file_sm3") || !strings.Contains(act, "no_reference") ||
+	if act := get("wang", "acts/"+id); !strings.Contains(act, "file_sm3") || !strings.Contains(act, "no complete reference") ||
 		!strings.Contains(act, `rows_left_out\":1`) || !strings.Contains(act, "未处理的行: 4") ||
 		strings.Contains(get("li", "clearing"), "=B1") {
 		t.Errorf("before the approval: %s", act)

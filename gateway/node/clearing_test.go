@@ -55,7 +55,7 @@ func TestClearingCommands(t *testing.T) {
 	confirm := "clearing confirm " + say(bj, `\d{4}-\d\d-\w{24}`, "clearing run") + " --reference==1+1 --peer "
 	say(bj, "no such transfer: the one with 310000 is over 1234.50", confirm+"310000 --amount 1234.51")
 	say(bj, "already", confirm+"310000 --amount 1234.50")
-	say(sh, "110000 +310000 +已付 paid", "clearing run")
+	say(sh, "110000 +310000 +已付 paid", "clearing run --all")
 	say(sh, "already", confirm+"110000 --amount 1234.50")
 	say(bj, `"state":"confirmed"`, "clearing run -o json")
 	claim := filepath.Join(f.dir, "claim.csv")

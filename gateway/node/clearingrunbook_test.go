@@ -117,7 +117,7 @@ func TestClearingRunbook(t *testing.T) {
 	round = disputeRound(t, bj, sh)
 	for _, p := range []*testNode{bj, sh} {
 		p.runUntil(t, "is payable", "clearing accept "+round)
-		p.runUntil(t, round+" +110000 +310000 +待付 due +1234.50", "clearing show")
+		p.runUntil(t, round+" +110000 +310000 +待付 due +1234.50", "clearing show --all")
 	}
 
 	m := &household{sh: dial(t, sh), child: personOf(shanghai, child)}

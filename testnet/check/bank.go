@@ -135,15 +135,13 @@ func (c *regionClearing) hasLateAlarm(t *transferBooks) bool {
 	return c.hasAlarm("transfer_late", t.alarmID) || c.hasAlarm("transfer_late", t.alarmID+"/reversed")
 }
 
-// hasIssueAlarm also accepts the more urgent issue that an order or an open entry with the reference can cause.
+// hasIssueAlarm also accepts the more urgent issue that an order can cause.
 func (c *regionClearing) hasIssueAlarm(t *transferBooks) bool {
 	has := func(issue string) bool { return c.hasAlarm("bank_differs", t.Reference+"/"+issue) }
 	if has("overordered") && t.findIssue() == "partial" {
 		return true
 	}
-	return has(t.findIssue()) || slices.ContainsFunc(c.bank.unidentified, func(e client.AuditBankEntry) bool {
-		return !e.Void && e.Remark == t.Reference && (has("double") || has("returned") && t.net <= t.Amount)
-	})
+	return has(t.findIssue())
 }
 
 // isDayOver reports whether the leaders have had time for the alarms about a bank entry of a day.

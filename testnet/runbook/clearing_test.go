@@ -301,9 +301,9 @@ func (f *federation) matchUnderDualControl() {
 	f.awaitOutput(operator, steps.command("clearing match"), "nothing new")
 	f.withApproval(f.beijing, operator, secondOperator, fill(f.t, work.command("--keep"), "12", "2"),
 		steps.command("acts approve"))
-	entry := f.awaitOutput(operator, steps.command("clearing show"), `(b-\w+) .* no_reference`)
+	entry := f.awaitOutput(operator, steps.command("clearing show"), `assign (b-\w+)=other`)
 	f.byOperators(f.beijing, fill(f.t, work.command("clearing assign"), "ENTRY=payment:REFERENCE", entry+"=other"))
-	f.awaitOutput(operator, steps.command("clearing show"), "(?s)other business.*"+entry)
+	f.awaitOutput(operator, "gateway clearing show --all", "(?s)other business.*"+entry)
 	f.do(operator, "gateway clearing run")
 }
 

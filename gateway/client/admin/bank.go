@@ -23,6 +23,18 @@ type BankEntry struct {
 	// Whole is the amount in the statement, if Amount is only the part that counts for Transfer or is still open.
 	Whole string `json:"whole,omitempty"`
 	Fee   string `json:"fee,omitempty"` // what the bank has kept of a return
+
+	Label string `json:"label,omitempty"` // the bank's word for the kind of row, such as 退汇
+	// Explanation says what an open entry is and why it does not count. Advice has the likeliest decision first.
+	Explanation []Words      `json:"explanation,omitempty"`
+	Advice      []BankAdvice `json:"advice,omitempty"`
+}
+
+// BankAdvice is a decision that may be right for an open entry.
+type BankAdvice struct {
+	As     string `json:"as"`
+	Of     string `json:"of,omitempty"` // what it pays or returns, as gateway clearing assign takes it
+	Effect Words  `json:"effect"`       // when the decision is right, and what follows from it
 }
 
 // The states of an order.
@@ -43,6 +55,7 @@ type BankOrder struct {
 	State   string    `json:"state"`
 	// Assumed marks the order number 0. It stands for the lists of which this region may have no record.
 	Assumed bool `json:"assumed,omitempty"`
+	Copies  int  `json:"copies,omitempty"` // how many recorded copies have it
 }
 
 // What operators can decide.

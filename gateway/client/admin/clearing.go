@@ -29,6 +29,9 @@ type Clearing struct {
 	// Returnable lists, by the ID of an open entry, the 20 most similar payments that it can return. Each is a debited
 	// order or a received transfer, with the amount that has moved.
 	Returnable map[string][]BankShare `json:"returnable,omitempty"`
+	// NextStep is dispute, overordered, instruct, decide, copied, possibly_paid, differs, held, match, do_not_pay,
+	// wait_for_payee, wait_for_clearing or none. More values may be added.
+	NextStep string `json:"next_step,omitempty"`
 }
 
 // ClearingRound is one netting: a round, or a settlement of the center, which is then its Organizer. All its parties
@@ -142,6 +145,7 @@ type ClearingTransfer struct {
 	Entries          []BankEntry `json:"entries,omitempty"`
 	Orders           []BankOrder `json:"orders,omitempty"`
 	Listable         string      `json:"listable,omitempty"` // what the next payment list will order
+	Copied           bool        `json:"copied,omitempty"`   // it has been on a copy, or may have been
 }
 
 // ClearingMark is one side's word about a transfer.

@@ -18,12 +18,11 @@ import (
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/settlement/clearing"
-	"gongji/internal/bilingual"
 )
 
 // ClearingCommands are the commands about the monthly clearing.
 type ClearingCommands struct {
-	Show     clearingShow     `cmd:"" help:"Show a month's positions, transfers and uncleared items."`
+	Show     clearingShow     `cmd:"" help:"Show what is owed and paid for a month, and the next step."`
 	Export   clearingExport   `cmd:"" help:"Export a month's signed statement, or its movements."`
 	Instruct clearingInstruct `cmd:"" help:"Write the next payment list, or else a copy of the unpaid orders."`
 	Match    clearingMatch    `cmd:"" help:"Match a bank statement with this region's transfers (dual control)."`
@@ -41,24 +40,31 @@ type monthFlag struct {
 	Month string `placeholder:"YYYY-MM" help:"Month. Default: the last completed month."`
 }
 
-type clearingShow struct {
+// statementFlags are those of the commands that print a statement.
+type statementFlags struct {
 	cli.RemoteList
+
+	All bool `help:"Also show positions, orders, bank entries, balances and all other tables."`
+}
+
+type clearingShow struct {
+	statementFlags
 	monthFlag
 }
 
 // Run prints the statement without its detail.
 func (c *clearingShow) Run(ctx context.Context, p *cli.Program) error {
-	return printClearing(ctx, p, &c.RemoteList, http.MethodGet, "?month="+url.QueryEscape(c.Month))
+	return printClearing(ctx, p, &c.statementFlags, http.MethodGet, "?month="+url.QueryEscape(c.Month))
 }
 
-type clearingRun struct{ cli.RemoteList }
+type clearingRun struct{ statementFlags }
 
 // Run clears, and fails if a region was left out.
 func (c *clearingRun) Run(ctx context.Context, p *cli.Program) error {
-	return printClearing(ctx, p, &c.RemoteList, http.MethodPost, "/run")
+	return printClearing(ctx, p, &c.statementFlags, http.MethodPost, "/run")
 }
 
-func printClearing(ctx context.Context, p *cli.Program, r *cli.RemoteList, method, path string) error {
+func printClearing(ctx context.Context, p *cli.Program, r *statementFlags, method, path string) error {
 	s, err := cli.FetchAnswer[admin.Clearing](ctx, p, r.Remote, method, cli.ClearingPath+path, nil)
 	if err != nil {
 		return err
@@ -70,18 +76,7 @@ func printClearing(ctx context.Context, p *cli.Program, r *cli.RemoteList, metho
 	if r.WantsJSON() {
 		return cmp.Or(p.EncodeJSON(s), err)
 	}
-	parts := []string{p.Out.Sprintf("%s  %s  清算批次 rounds: %d\n", s.Region, s.Month, len(s.Rounds))}
-	if s.WaitsFor != "" {
-		parts = append(parts, p.Out.Text("等待发起方决定 / a round is waiting for its organizer: ")+s.WaitsFor+"\n")
-	}
-	for _, page := range clearing.MakeScreenTables(&s) {
-		page.Rows[0] = p.Out.Headings(page.Rows[0]...)
-		parts = append(parts, p.Out.NameTable(page.Name)+"\n"+cli.FormatTable(page.Rows))
-	}
-	next := clearing.FindNextStep(&s)
-	next = bilingual.Text{EN: "Next step: " + next.EN, ZH: "下一步：" + next.ZH}
-	parts = append(parts, strings.Join(p.Out.SayLines(next.EN, next.ZH), "\n")+"\n")
-	return cmp.Or(p.Print("%s", strings.Join(parts, "\n")), err)
+	return cmp.Or(p.Print("%s", formatStatement(p.Out, &s, r.All)), err)
 }
 
 type clearingExport struct {

@@ -73,8 +73,9 @@ func printList(p *cli.Program, list *admin.PaymentList, file string) error {
 	}
 	if list.Copy {
 		say(bilingual.Text{
-			EN: "! COPY: these transfers may already have been paid. Ask the bank before you pay any of them.",
-			ZH: "! 副本：这些划款可能已经支付。付款前请先向银行核实，切勿重复支付。",
+			EN: "! COPY: pay a row only if the bank has never had it. Never use a copy to repay a return: match the " +
+				"statement and assign the return. If the match has skipped a debit, add --keep ROW.",
+			ZH: "! 副本：只可支付从未提交给银行的行。不得用副本重付退汇：请匹配对账单并认定退回。如匹配时跳过了某笔扣款，请加 --keep 行号。",
 		})
 	}
 	for _, x := range list.Payments {
@@ -184,7 +185,7 @@ func parseDecision(text string) (admin.BankDecision, bool) {
 type clearingReverse struct {
 	cli.RemoteAct
 
-	ID string `arg:"" help:"Bank entry (b-…), canceled order or transfer's reference, from gateway clearing show."`
+	ID string `arg:"" help:"Bank entry (b-…), canceled order or transfer's reference, from clearing show --all."`
 }
 
 // Run takes back a match, a decision or a confirmation.

@@ -204,3 +204,20 @@ func TestQuestionsAreData(t *testing.T) {
 		}
 	}
 }
+
+// TestMappingAllowsNewValues: no value of an unused column voids a row, even if an older mapping lists them.
+func TestMappingAllowsNewValues(t *testing.T) {
+	t.Parallel()
+	const header = "交易日期,交易流水号,支出,收入,对方账号,交易渠道,交易类型,凭证种类,附言\n"
+	_, about, err := bankfile.Parse(t.Context(), []byte(header+"2027-01-02,A1,20.00,,6222,网银,转账,,货款\n"), mapping.Mapping{})
+	if err != nil || len(about.Mapping.Seen) > 0 {
+		t.Fatal(about.Mapping.Seen, err)
+	}
+	older := about.Mapping.Clone()
+	older.Seen = map[string][]string{"交易渠道": {"网银"}}
+	for _, m := range []mapping.Mapping{about.Mapping, older} {
+		if _, err = parse(t, header+"2027-01-03,A2,30.00,,6222,柜面,汇兑,支票,货款\n", m); err != nil {
+			t.Error(err)
+		}
+	}
+}

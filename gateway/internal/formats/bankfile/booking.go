@@ -207,6 +207,17 @@ func (r *reader) readSerial(b *booking) string {
 	return serial
 }
 
+// ParseBuiltSerial returns the balance in the serial of a row for which the bank has given none. It is empty for a
+// serial number of the bank.
+func ParseBuiltSerial(day date.Date, serial string) string {
+	if !strings.HasPrefix(serial, day.String()+"T") {
+		return ""
+	}
+	_, rest, _ := strings.Cut(serial, "/")
+	balance, _, _ := strings.Cut(rest, "#")
+	return balance
+}
+
 var accountPart = regexp.MustCompile(`[A-Z]*[0-9*][0-9A-Z*]*`)
 
 // parseAccount drops separators, and all words without a digit, because they may be a name.

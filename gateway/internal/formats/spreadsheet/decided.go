@@ -254,7 +254,10 @@ func (t *Table) makeMapping() mapping.Mapping {
 				m.Apply(mapping.Decision{Section: mapping.Values, Column: c.key, Key: key, Value: mapping.Read})
 			}
 		}
-		m.Apply(l.listSeen(&l.columns[at])...)
+		// Nothing but a status can void a booked entry.
+		if c := &l.columns[at]; t.options.Frame == nil || c.askStatus != nil {
+			m.Apply(l.listSeen(c)...)
+		}
 	}
 	return m
 }

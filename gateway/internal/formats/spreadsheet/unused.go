@@ -57,7 +57,7 @@ func (v *vocabulary) watchColumn(l *layout, at int, heading string) {
 		c.known, l.watched = map[string]bool{}, append(l.watched, at)
 		return
 	}
-	if c.known != nil {
+	if c.known != nil && (v.Frame == nil || c.role == roleState) {
 		l.watched = append(l.watched, at)
 	}
 	if !l.asksAll {

@@ -29,6 +29,10 @@ type BankEntry struct {
 	Rest money.Amount `record:"rare"` // the part that is open although the entry counts for a transfer
 	// After lists entries of the same day that precede it in its statement, and so cannot be its return.
 	After []string `record:"rare"`
+
+	// The following fields exist from FormatBills on.
+	Own   string `record:"rare"` // the account that has the row, if it is known
+	Label string `record:"rare"` // the bank's word for the kind of row, such as 退汇
 }
 
 // BankTransfer is what this region has ordered for a transfer, and what the bank has moved.
@@ -55,6 +59,8 @@ type BankOrder struct {
 	Amount  money.Amount
 	// CanceledAfter is how many orders the transfer had when operators canceled this one, or zero.
 	CanceledAfter int
+	// Prints counts its list and each copy. It is 0 for a list from before FormatBills, whose copies are not recorded.
+	Prints int `record:"rare"`
 }
 
 // Allocation gives a part of a bank entry to a transfer.
@@ -112,10 +118,10 @@ type FormerAccounts struct{ Numbers []string }
 // without one, and At is zero.
 type ListsBegan struct{ At time.Time }
 
-// Instruct records a payment list, unless another one has had one of its transfers in the meantime.
+// Instruct records a payment list or a copy, unless another one has had one of its transfers in the meantime.
 type Instruct struct {
 	Instructions []Instruction
-	Transfers    []BankTransfer `record:"rare"` // with the new orders
+	Transfers    []BankTransfer `record:"rare"` // with the new or the copied orders
 }
 
 // BankCheck is only in commands of release 0.4.0. A statement has covered the time of a possible unnoticed payment.

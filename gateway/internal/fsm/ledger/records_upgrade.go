@@ -43,7 +43,8 @@ const (
 	// FormatCorrections is the same version. It adds corrections of imports, returns of suspense items and premiums
 	// by person and year. A status from the core system ends a grant only if it lasts.
 	FormatCorrections = FormatOwnCard
-	// FormatBills adds closed request IDs, reversals and repairs of the core system. No older record changes.
+	// FormatBills adds closed request IDs, reversals, repairs of the core system, and records of copied payment lists.
+	// No older record changes.
 	FormatBills = 16
 	// FormatNewest is the one that this program writes.
 	FormatNewest = FormatBills

@@ -48,11 +48,13 @@ func sampleBankMarks() []ledger.BankMark {
 }
 
 func sampleBankEntry() ledger.BankEntry {
-	return ledger.BankEntry{"b-1", "serial", 1, true, 2, "622", "remark", "GJ", "why", true, true, 3, 1, []string{"b-0"}}
+	return ledger.BankEntry{
+		"b-1", "serial", 1, true, 2, "622", "remark", "GJ", "why", true, true, 3, 1, []string{"b-0"}, "623", "退汇",
+	}
 }
 
 func sampleBankTransfers() []ledger.BankTransfer {
-	orders := []ledger.BankOrder{{"list", sampleTime(1), "622", true, 2, 1}}
+	orders := []ledger.BankOrder{{"list", sampleTime(1), "622", true, 2, 1, 3}}
 	allocations := []ledger.Allocation{{"b-1", 1, -2, 3, true}}
 	return []ledger.BankTransfer{{"GJ", []string{"b-1"}, 1, true, orders, allocations, true, "left", 4}}
 }

@@ -1141,11 +1141,17 @@ func (r *BankEntry) Walk(c *record.Coder) {
 	c.Bool(&r.Accepted)
 	c.Bool(&r.Void)
 	record.Int(c, &r.Version)
-	if r.Rest != 0 || len(r.After) > 0 || c.IsReading() {
+	if r.Rest != 0 || len(r.After) > 0 || r.Own != "" || r.Label != "" || c.IsReading() {
 		record.Int(c, &r.Rest)
 	}
-	if len(r.After) > 0 || c.IsReading() {
+	if len(r.After) > 0 || r.Own != "" || r.Label != "" || c.IsReading() {
 		record.Strs(c, &r.After)
+	}
+	if r.Own != "" || r.Label != "" || c.IsReading() {
+		record.Str(c, &r.Own)
+	}
+	if r.Label != "" || c.IsReading() {
+		record.Str(c, &r.Label)
 	}
 }
 
@@ -1182,6 +1188,9 @@ func (r *BankOrder) Walk(c *record.Coder) {
 	c.Bool(&r.Changed)
 	record.Int(c, &r.Amount)
 	record.Int(c, &r.CanceledAfter)
+	if r.Prints != 0 || c.IsReading() {
+		record.Int(c, &r.Prints)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

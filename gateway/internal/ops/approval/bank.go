@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/bank"
 )
@@ -18,8 +17,12 @@ func describeRow(e *ledger.BankEntry) admin.Words {
 	if e.Incoming {
 		direction = say("received", "收入")
 	}
-	return say("%s ¥%s on %s, serial %q, account %q", "%s ¥%s，日期 %s，流水号 %q，对方账号 %q",
+	row := say("%s ¥%s on %s, serial %q, account %q", "%s ¥%s，日期 %s，流水号 %q，对方账号 %q",
 		direction, e.Amount, e.Day, e.Serial, e.Account)
+	if e.Label != "" {
+		return say("%s, marked %s", "%s，银行注明“%s”", row, e.Label)
+	}
+	return row
 }
 
 func describeEntry(e *ledger.BankEntry) admin.Words {
@@ -30,32 +33,38 @@ func describeEntry(e *ledger.BankEntry) admin.Words {
 	case e.Accepted:
 		end = say("is accepted as the return of transfer %s", "确认为划款 %s 的退回", e.Transfer)
 	case e.Why == bank.WhyAccount && e.Account == "":
-		end = say("WARNING: it is unidentified (%s). Export the statement with the counterparty's account",
-			"注意：无法识别（%s）。请导出带有对方账号的对账单", e.Why)
+		end = say("WARNING: it stays open. Export the statement with the counterparty's account",
+			"注意：列为待处理。请导出带有对方账号的对账单")
 	case e.Transfer == "":
-		end = say("WARNING: it is unidentified (%s)", "注意：无法识别（%s）", e.Why)
+		end = say("WARNING: it stays open, because %s", "注意：列为待处理，因为%s", bank.ExplainWhy(e))
 	}
 	return say("%s: %s", "%s：%s", describeRow(e), end)
 }
 
-// describeStep says what a decision does. t is nil if it concerns no transfer.
+// describeStep says what a decision does. It begins with the amount by which the items are sorted. t is nil if the
+// decision concerns no transfer.
 func describeStep(s ledger.BankStep, e *ledger.BankEntry, t *ledger.OwnTransfer) admin.Words {
 	of, row := s.Transfer, describeRow(e)
 	if t != nil && !t.Incoming {
 		of = bank.NameOrder(of, s.Order)
 	}
 	return map[string]admin.Words{
-		admin.AsPayment:  say("%s: ¥%s pays %s", "%s：其中 ¥%s 计入 %s", row, s.Amount, of),
-		admin.AsReturn:   say("%s: ¥%s is the return of %s", "%s：其中 ¥%s 是 %s 的退回", row, s.Amount, of),
-		admin.AsOther:    say("%s: ¥%s is other business", "%s：其中 ¥%s 属于其他业务", row, s.Amount),
-		bank.StepReopen:  say("%s: ¥%s is open again", "%s：其中 ¥%s 重新列为待处理", row, s.Amount),
-		admin.AsCancel:   say("order %s is canceled for its unpaid ¥%s", "取消指令 %s 未扣款的 ¥%s", of, s.Amount),
-		bank.StepRestore: say("order %s of ¥%s is no longer canceled", "恢复指令 %s（¥%s）", of, s.Amount),
+		admin.AsPayment:  say("¥%s pays %s: %s", "¥%s 计入 %s：%s", s.Amount, of, row),
+		admin.AsReturn:   say("¥%s is the return of %s: %s", "¥%s 是 %s 的退回：%s", s.Amount, of, row),
+		admin.AsOther:    say("¥%s is other business: %s", "¥%s 属于其他业务：%s", s.Amount, row),
+		bank.StepReopen:  say("¥%s is open again: %s", "¥%s 重新列为待处理：%s", s.Amount, row),
+		admin.AsCancel:   say("¥%s of order %s is unpaid, and is canceled", "¥%s 未扣款，取消指令 %s", s.Amount, of),
+		bank.StepRestore: say("¥%s of order %s is no longer canceled", "¥%s 恢复有效，指令为 %s", s.Amount, of),
 	}[s.Kind]
 }
 
+// confirmsCopy reports whether a decision makes money payable that a copy of its list may have paid. t may be nil.
+func confirmsCopy(book *bank.Book, s ledger.BankStep, t *ledger.OwnTransfer) bool {
+	return s.Kind == admin.AsCancel && !s.Assumed && t != nil && book.MayHaveCopy(t)
+}
+
 // describeRisks says what the approver must know about a decision. t is nil if the request changes no such transfer.
-func describeRisks(s ledger.BankStep, e *ledger.BankEntry, t *ledger.OwnTransfer) admin.Words {
+func describeRisks(book *bank.Book, s ledger.BankStep, e *ledger.BankEntry, t *ledger.OwnTransfer) admin.Words {
 	var all admin.Words
 	add := func(applies bool, en, zh string, args ...any) {
 		if applies {
@@ -71,6 +80,9 @@ func describeRisks(s ledger.BankStep, e *ledger.BankEntry, t *ledger.OwnTransfer
 		return all
 	}
 	order, cancels := bank.NameOrder(s.Transfer, s.Order), s.Freed > 0 && !t.Incoming
+	add(confirmsCopy(book, s, t),
+		"WARNING: transfer %s may have been on a copy of its list. You confirm that the copy was not paid.",
+		"注意：划款 %s 可能出过清单副本。批准即确认该副本未付。", s.Transfer)
 	if cancels && s.Order > 0 {
 		add(true, "The order %s to account %q is canceled.", "取消指令 %s，其收款账号为 %q。", order, t.Book.Orders[s.Order-1].Account)
 	}
@@ -81,8 +93,9 @@ func describeRisks(s ledger.BankStep, e *ledger.BankEntry, t *ledger.OwnTransfer
 	add(s.Dismissed != "", "WARNING: the entry %s, which counts as other business, may be this order's debit.",
 		"注意：已认定为其他业务的流水 %s 可能就是该指令的扣款。", s.Dismissed)
 	add(cancels && !s.Assumed && t.Book.SumOrdered() < t.Amount, "Up to ¥%s can be paid again.", "最多 ¥%s 可再次支付。", s.Freed)
-	add(cancels && s.Assumed, "¥%s enters the assumed order, because it may already have been ordered again.",
-		"¥%s 转入推定指令，因为可能已被再次列入清单。", s.Freed)
+	add(cancels && s.Assumed, "¥%s enters the assumed order, because a copy or a lost list may have paid it again. It is "+
+		"ordered again only when that order is canceled too.",
+		"¥%s 转入推定指令，因为可能已按副本或丢失的清单再次支付。取消该推定指令之后，才会再次列入清单。", s.Freed)
 	add(cancels && !t.Received.Stands(), "The payee %s has not confirmed the transfer.", "收款方 %s 尚未确认到账。", t.Peer)
 	add(cancels && t.Received.Stands(), "WARNING: the payee %s has confirmed the transfer.", "注意：收款方 %s 已确认到账。", t.Peer)
 	add(cancels && e.ID != "" && !s.Foreign, "The return comes from the payee's account %q.", "退回来自收款方账户 %q。", e.Account)
@@ -92,7 +105,11 @@ func describeRisks(s ledger.BankStep, e *ledger.BankEntry, t *ledger.OwnTransfer
 	add(s.Foreign && cancels, "Funding from a third party is no return.", "财政拨款不是退回。")
 	add(s.Fee > 0, "WARNING: ¥%s is recorded as the bank's fee, and so has not reached the payee.",
 		"注意：¥%s 记为银行手续费，视为收款方未收到。", s.Fee)
-	add(s.Repeated,
+	twin := cmp.Or(book.FindTwin(e), new(ledger.BankEntry))
+	add(s.Repeated && twin.ID != "",
+		"WARNING: the entries %q and %q have the same day, amount and reference. If they are one row from two downloads, "+
+			"this counts it twice.", "注意：流水 %q 与 %q 的日期、金额和参考码均相同。如为同一笔的两次导出，批准将使其重复计入。", e.Serial, twin.Serial)
+	add(s.Repeated && twin.ID == "",
 		"WARNING: transfer %s has had an entry like %q. Check that this is not another export of the same row.",
 		"注意：划款 %s 已有与流水 %q 相似的流水。请确认不是同一笔的重复导出。",
 		s.Transfer, e.Serial)
@@ -145,41 +162,89 @@ func beginBankSummary(c *ledger.BookBank, round string) *admin.ActSummary {
 		"已付足的划款经签名后通知对方，只能由两名操作员冲正。请先确认该文件来自银行且未经修改。"),
 		say("The statement has %d entries: %d are new, %d were matched before, and %d do not concern clearing.",
 			"共 %d 笔流水：新增 %d 笔，此前已匹配 %d 笔，与清算无关 %d 笔。",
-			c.Rows, len(c.Entries), c.Known, c.Other), describeDirections(c.Entries))
+			c.Rows, len(c.Entries), c.Known, c.Other))
 }
 
-func describeDirections(entries []ledger.BankEntry) admin.Words {
-	sums, open := map[bool]money.Amount{}, 0
-	for _, e := range entries {
-		if sums[e.Incoming] += e.Amount; e.SumOpen() > 0 {
-			open++
-		}
+// The kinds of change in a request about bank entries. What cannot be undone comes first.
+const (
+	changeCopy = iota
+	changeCancel
+	changeReturn
+	changePaid
+	changeReceived
+	changeRestore
+	changeOpen
+	changeOther
+)
+
+func listBankChanges() []changeKind {
+	return []changeKind{
+		changeCopy:     {name: say("confirm that no copy was paid, and pay again", "确认副本未付并再次支付")},
+		changeCancel:   {name: say("cancel orders of", "取消指令")},
+		changeReturn:   {name: say("record returns of", "认定退回")},
+		changePaid:     {name: say("count as paid", "记为已付")},
+		changeReceived: {name: say("count as received", "记为已收")},
+		changeRestore:  {name: say("restore orders of", "恢复指令")},
+		changeOpen:     {name: say("list as open", "列为待处理")},
+		changeOther:    {name: say("take out as other business", "列为其他业务")},
 	}
-	return say("The listed entries pay ¥%s and receive ¥%s. Open entries: %d.", "所列流水共支出 ¥%s，收入 ¥%s。其中 %d 笔待处理。",
-		sums[false], sums[true], open)
+}
+
+func classifyEntry(e *ledger.BankEntry) int {
+	switch {
+	case e.Void:
+		return changeOther
+	case e.Transfer == "":
+		return changeOpen
+	case e.Incoming:
+		return changeReceived
+	}
+	return changePaid
 }
 
 // describeSteps returns an item for each decision, and a fact for each one with a risk, since items can be cut off.
-func describeSteps(c *ledger.BookBank, transfers map[string]*ledger.OwnTransfer) ([]item, []admin.Words) {
-	var items []item
-	var facts []admin.Words
+func describeSteps(
+	book *bank.Book, c *ledger.BookBank, transfers map[string]*ledger.OwnTransfer,
+) ([]changeKind, []admin.Words) {
+	kinds := listBankChanges()
+	facts := make([][]admin.Words, len(kinds))
 	entries := map[string]*ledger.BankEntry{"": {}}
 	for i := range c.Entries {
 		e := &c.Entries[i]
 		if entries[e.ID] = e; len(c.Steps) == 0 {
-			items = append(items, item{e.Amount, describeEntry(e)})
+			kinds[classifyEntry(e)].add(e.Amount, describeEntry(e))
 		} else if e.Why == bank.WhyRest && e.Rest > 0 {
-			facts = append(facts, say("The entry %q stays open with ¥%s.", "流水 %q 尚余 ¥%s 待处理。", e.Serial, e.Rest))
+			rest := say("The entry %q stays open with ¥%s.", "流水 %q 尚余 ¥%s 待处理。", e.Serial, e.Rest)
+			facts[changeOpen] = append(facts[changeOpen], rest)
 		}
 	}
 	for _, s := range c.Steps {
 		e, t := entries[s.Entry], transfers[s.Transfer]
-		items = append(items, item{s.Amount, describeStep(s, e, t)})
-		if risks := describeRisks(s, e, t); risks.EN != "" {
-			facts = append(facts, risks)
+		kind := map[string]int{
+			admin.AsCancel: changeCancel, admin.AsReturn: changeReturn, admin.AsPayment: changePaid,
+			admin.AsOther: changeOther, bank.StepRestore: changeRestore, bank.StepReopen: changeOpen,
+		}[s.Kind]
+		if confirmsCopy(book, s, t) {
+			kind = changeCopy
+		} else if kind == changePaid && e.Incoming {
+			kind = changeReceived
+		}
+		kinds[kind].add(s.Amount, describeStep(s, e, t))
+		if risks := describeRisks(book, s, e, t); risks.EN != "" {
+			facts[kind] = append(facts[kind], risks)
 		}
 	}
-	return items, facts
+	return kinds, slices.Concat(facts...)
+}
+
+// adviseKeep names the way to a skipped row while a transfer lacks its entry.
+func adviseKeep(book *bank.Book, c *ledger.BookBank) []admin.Words {
+	if c.Other == 0 || !slices.ContainsFunc(book.Transfers, book.AwaitsEntry) {
+		return nil
+	}
+	return []admin.Words{say("A transfer still lacks its bank entry. If a skipped row has paid it, as a batch or together "+
+		"with a fee, match the file again with --keep ROW, or enter the row's number on the Money page.",
+		"仍有划款未见银行流水。如某个被跳过的行已支付该划款（如批量付款，或连同手续费一并扣款），请加 --keep 行号 重新匹配，或在“资金”页面填写该行号。")}
 }
 
 // summarizeBank lists the decisions, or else the entries. Its facts name each transfer that is not simply paid.
@@ -205,28 +270,31 @@ func (r Reader) summarizeBank(c *ledger.BookBank) (*admin.ActSummary, error) {
 				t.Amount-sum))
 		}
 	}
-	items, facts := describeSteps(c, transfers)
+	kinds, facts := describeSteps(book, c, transfers)
+	var marks []item
 	for _, m := range c.Marks {
-		if t := transfers[m.Transfer]; t != nil && len(items) == 0 {
-			items = append(items, item{t.Amount, describeMark(&m, t)})
+		if t := transfers[m.Transfer]; t != nil && len(c.Entries)+len(c.Steps) == 0 {
+			marks = append(marks, item{t.Amount, describeMark(&m, t)})
 		} else if t != nil && c.Kind != ledger.BookMatch {
 			sums = append(sums, describeMark(&m, t))
 		}
 	}
 	s := beginBankSummary(c, round)
-	s.Facts = slices.Concat(s.Facts, facts, sums)
-	return addItems(s, items), err
+	s.Facts = slices.Concat(s.Facts, facts, sums, adviseKeep(book, c))
+	if len(kinds[changeCopy].items) > 0 {
+		s.Irreversible = say("By approving, you confirm that no copy of the payment list was paid, and that the bank holds "+
+			"none. Otherwise the money is paid twice. %s", "批准即确认付款清单的副本均未支付，也未提交给银行，否则将重复付款。%s", s.Irreversible)
+	}
+	if len(marks) > 0 {
+		return addItems(s, marks), err
+	}
+	return addKinds(s, kinds), err
 }
 
 func (r Reader) summarizeDisputed(c *ledger.AcceptSettlement) (*admin.ActSummary, error) {
 	stored, err := r.View.Settlement(c.Number)
-	var items []item
-	for _, t := range cmp.Or(stored, new(ledger.Settlement)).Head.ListTransfers() {
-		if t.From == r.InForce.Self || t.To == r.InForce.Self {
-			items = append(items, item{t.Amount, say("¥%s from %s to %s", "¥%s，%s → %s", t.Amount, t.From, t.To)})
-		}
-	}
-	return addItems(newSummary(say("accept the disputed settlement %s", "接受有争议的结算单 %s", c.ID), say(
+	kinds := r.listOwnTransfers(cmp.Or(stored, new(ledger.Settlement)).Head.ListTransfers())
+	return addKinds(newSummary(say("accept the disputed settlement %s", "接受有争议的结算单 %s", c.ID), say(
 		"This region's transfer becomes payable with the center's amount, and the settlement's days count as cleared. The "+
 			"gateway does not make up for a wrong amount, so agree on that with the federation authority first.",
 		"批准后本统筹区的划款按清算中心所列金额支付，其业务日记为已清算。网关不会补回差额，请先与联盟办公室商定。"),
@@ -234,7 +302,7 @@ func (r Reader) summarizeDisputed(c *ledger.AcceptSettlement) (*admin.ActSummary
 			"注意：本统筹区核对发现问题（%s），详见 gateway clearing show。", c.Fault),
 		say("A day that the settlement omits stays uncleared, and can enter a later settlement. Do not pay it outside the "+
 			"gateway, or it may be paid twice.",
-			"结算单遗漏的业务日仍列为未清算，可能计入以后的结算单。请勿在网关之外支付，以免重复付款。")), items), err
+			"结算单遗漏的业务日仍列为未清算，可能计入以后的结算单。请勿在网关之外支付，以免重复付款。")), kinds), err
 }
 
 func (r Reader) summarizeCorrection(c *ledger.KeepDeposits) *admin.ActSummary {

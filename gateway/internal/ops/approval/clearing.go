@@ -7,8 +7,52 @@ import (
 	"slices"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
 )
+
+// changeKind is one kind of change in a request about clearing. Its name precedes the sum of its items.
+type changeKind struct {
+	name  admin.Words
+	items []item
+	sum   money.Amount
+}
+
+func (k *changeKind) add(amount money.Amount, words admin.Words) {
+	k.items = append(k.items, item{amount, words})
+	k.sum += amount
+}
+
+// addKinds is addItems with a title that counts and sums each kind separately.
+func addKinds(s *admin.ActSummary, kinds []changeKind) *admin.ActSummary {
+	var all []item
+	title, separator := s.Title, say(": ", "：")
+	for _, k := range kinds {
+		if len(k.items) > 0 {
+			title = say("%s%s%s ¥%s (count %d)", "%s%s%s ¥%s（%d 笔）", title, separator, k.name, k.sum, len(k.items))
+			separator = say("; ", "；")
+			all = append(all, k.items...)
+		}
+	}
+	addItems(s, all).Title = title
+	return s
+}
+
+// listOwnTransfers separates what this region pays from what it collects.
+func (r Reader) listOwnTransfers(all []ledger.Transfer) []changeKind {
+	pays := changeKind{name: say("outgoing transfers of", "应付划款")}
+	collects := changeKind{name: say("incoming transfers of", "应收划款")}
+	for _, t := range all {
+		words := say("¥%s from %s to %s", "¥%s，%s → %s", t.Amount, t.From, t.To)
+		switch r.InForce.Self {
+		case t.From:
+			pays.add(t.Amount, words)
+		case t.To:
+			collects.add(t.Amount, words)
+		}
+	}
+	return []changeKind{pays, collects}
+}
 
 // nameSuccessors says who pays or collects in place of a party that has left.
 func (r Reader) nameSuccessors(round *ledger.Round) []admin.Words {
@@ -46,12 +90,6 @@ func (r Reader) summarizeVerdict(c *ledger.JudgeRound) (*admin.ActSummary, error
 			"These days count as cleared in this region, and the peer's gateway is not notified. Get the peer's written "+
 				"confirmation first.", "这些业务日将在本统筹区记为已清算，对方网关不会收到通知。请先取得对方的书面确认。"))
 	}
-	var items []item
-	for _, t := range c.Round.Transfers {
-		if t.From == r.InForce.Self || t.To == r.InForce.Self {
-			items = append(items, item{t.Amount, say("¥%s from %s to %s", "¥%s，%s → %s", t.Amount, t.From, t.To)})
-		}
-	}
 	facts, unread := r.listRoundFacts(&c.Round)
 	s.Facts = facts
 	if c.Verdict.Why == ledger.RoundAlone {
@@ -64,7 +102,7 @@ func (r Reader) summarizeVerdict(c *ledger.JudgeRound) (*admin.ActSummary, error
 		}
 		return nil
 	})
-	return addItems(s, items), errors.Join(err, unread)
+	return addKinds(s, r.listOwnTransfers(c.Round.Transfers)), errors.Join(err, unread)
 }
 
 // listRoundFacts sets this region's lines beside its own records, and names the transfers that are confirmed.

@@ -50,6 +50,11 @@ declare namespace api {
     archived?: number;
     partial?: boolean;
   }
+  interface BankAdvice {
+    as: string;
+    of?: string;
+    effect: Words;
+  }
   interface BankDecision {
     id: string;
     as: string;
@@ -69,6 +74,9 @@ declare namespace api {
     void?: boolean;
     whole?: string;
     fee?: string;
+    label?: string;
+    explanation?: Words[];
+    advice?: BankAdvice[];
   }
   interface BankOrder {
     id: string;
@@ -79,6 +87,7 @@ declare namespace api {
     paid: string;
     state: string;
     assumed?: boolean;
+    copies?: number;
   }
   interface BankShare {
     id: string;
@@ -168,6 +177,7 @@ declare namespace api {
     unidentified?: BankEntry[];
     other_business?: BankEntry[];
     returnable?: Record<string, BankShare[]>;
+    next_step?: string;
   }
   interface ClearingBalance {
     peer: string;
@@ -276,6 +286,7 @@ declare namespace api {
     entries?: BankEntry[];
     orders?: BankOrder[];
     listable?: string;
+    copied?: boolean;
   }
   interface Contact {
     region: string;

@@ -18,32 +18,33 @@ const (
 
 // sumReturned sums the open entries with a transfer's reference that go back between its two regions after a payment.
 func (b *Book) sumReturned(t *ledger.OwnTransfer) money.Amount {
-	var sum, undecided money.Amount
+	var sum money.Amount
 	for _, e := range b.naming[t.Reference] {
 		if e.Incoming != t.Incoming && b.isWithPeer(t, e) && (t.SumByHand() > 0 || len(b.listReturnable(t, e)) > 0) {
 			sum += e.SumOpen()
 		}
 	}
-	for _, a := range t.Book.Allocations {
-		if a.Undecided {
-			undecided -= a.Amount
-		}
-	}
-	return max(sum, undecided)
+	return max(sum, sumUndecided(t))
 }
 
-// findIssue returns what operators must look into and its amount, or nothing.
-func (b *Book) findIssue(t *ledger.OwnTransfer) (string, money.Amount) {
-	allocated := t.Book.SumAllocated()
-	excess := allocated - t.Amount
-	for _, e := range b.naming[t.Reference] {
-		if t.Incoming && e.Incoming && b.isWithPeer(t, e) {
-			excess += e.SumOpen()
+// sumUndecided sums the returns that release 0.4.0 has counted without a decision.
+func sumUndecided(t *ledger.OwnTransfer) money.Amount {
+	var sum money.Amount
+	for _, a := range t.Book.Allocations {
+		if a.Undecided {
+			sum -= a.Amount
 		}
 	}
-	switch returned := b.sumReturned(t); {
-	case excess > 0:
-		return ledger.IssueDouble, excess
+	return sum
+}
+
+// findIssue returns what operators must look into and its amount, or nothing. An open entry has its own alarm, and says
+// nothing about a transfer, because it may be another export of a row that counts already.
+func findIssue(t *ledger.OwnTransfer) (string, money.Amount) {
+	allocated := t.Book.SumAllocated()
+	switch returned := sumUndecided(t); {
+	case allocated > t.Amount:
+		return ledger.IssueDouble, allocated - t.Amount
 	case t.Book.SumOrdered() > t.Amount && returned == 0:
 		return ledger.IssueOverordered, t.Book.SumOrdered() - t.Amount
 	case returned > 0:
@@ -92,7 +93,7 @@ func (b *Book) ListAlarms(now time.Time) []ledger.RaiseAlarm {
 		default:
 			add(ledger.AlarmTransferLate, id+"/unconfirmed", t.Amount)
 		}
-		alarms = append(alarms, b.listIssueAlarms(t, now)...)
+		alarms = append(alarms, listIssueAlarms(t, now)...)
 		if !b.IsInternal(t) && t.IsPayable() && isReceiptUnpaid(t, now) {
 			add(ledger.AlarmReceiptUnpaid, id, t.Amount)
 		}
@@ -107,8 +108,8 @@ func makeEntryAlarm(e *ledger.BankEntry) ledger.RaiseAlarm {
 	return ledger.RaiseAlarm{What: ledger.AlarmBankDiffers, ID: e.ID + "/" + ledger.IssueUnidentified, Amount: e.Amount}
 }
 
-func (b *Book) listIssueAlarms(t *ledger.OwnTransfer, now time.Time) []ledger.RaiseAlarm {
-	issue, amount := b.findIssue(t)
+func listIssueAlarms(t *ledger.OwnTransfer, now time.Time) []ledger.RaiseAlarm {
+	issue, amount := findIssue(t)
 	if issue == "" || issue == ledger.IssuePartial && !t.Mark(t.Incoming).Stands() && now.Sub(t.Of.At) < PayWithin {
 		return nil
 	}

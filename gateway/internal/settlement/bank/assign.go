@@ -53,9 +53,9 @@ func (k *booking) decide(d admin.BankDecision) error {
 		}
 	}
 	if e == nil || e.SumOpen() == 0 {
-		return reject("%.64q is no open bank entry. Give an ID (b-…) that gateway clearing show lists as unidentified. To "+
+		return reject("%.64q is no open bank entry. Give an ID (b-…) that gateway clearing show lists as open. To "+
 			"change a decision, first reverse the entry.",
-			"%.64q 不是待处理的银行流水。请填写 gateway clearing show 中无法识别的流水编号（b-…）。如需更改决定，请先冲正该流水。", d.ID)
+			"%.64q 不是待处理的银行流水。请填写 gateway clearing show 中待处理流水的编号（b-…）。如需更改决定，请先冲正该流水。", d.ID)
 	}
 	switch k.releaseUndecided(e); d.As {
 	case admin.AsPayment:
@@ -185,6 +185,8 @@ func (k *booking) assignReturn(e *ledger.BankEntry, id, stated string) error {
 		o := &t.Book.Orders[number-1]
 		o.CanceledAfter = cmp.Or(o.CanceledAfter, len(t.Book.Orders))
 	}
+	// The office may have repaid the return from a copy. The amount then waits in the assumed order.
+	t.Book.Doubt = t.Book.Doubt || k.MayHaveCopy(t)
 	k.allocate(t, e, ledger.Allocation{Order: number, Amount: -amount, Fee: fee})
 	return nil
 }
@@ -199,9 +201,9 @@ func (k *booking) cancel(id string) error {
 		unpaid = k.sumAssumed(t)
 	}
 	if unpaid == 0 {
-		return reject("%.64q is no unpaid order. Give an order's ID from gateway clearing show. An order that was debited "+
-			"is canceled by assigning its return.",
-			"%.64q 不是未付的指令。请填写 gateway clearing show 所列的指令编号。已扣款的指令须通过认定其退回流水来取消。", id)
+		return reject("%.64q is no unpaid order. Give an order's ID from gateway clearing show --all. An order that was "+
+			"debited is canceled by assigning its return.",
+			"%.64q 不是未付的指令。请填写 gateway clearing show --all 所列的指令编号。已扣款的指令须通过认定其退回流水来取消。", id)
 	}
 	if debit := k.findOpenDebit(t); debit != "" {
 		return refuse("The open entry %s may have paid the order %s. First say what that entry is.",

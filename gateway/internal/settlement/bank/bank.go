@@ -64,6 +64,7 @@ type Book struct {
 	transfers map[string]*ledger.OwnTransfer // by reference
 	entries   map[string]*ledger.BankEntry   // by ID
 	naming    map[string][]*ledger.BankEntry // by their remark
+	alike     map[likeness][]*ledger.BankEntry
 	open      []*ledger.BankEntry            // the oldest first
 	accounts  map[federation.Region][]string // present and former
 	lists     map[string]money.Amount        // what is unpaid of each, by its number
@@ -75,6 +76,7 @@ func ReadBook(v ledger.View, in ledger.InForce) (*Book, error) {
 		view: v.Live(), in: in, available: map[*ledger.OwnTransfer]money.Amount{},
 		transfers: map[string]*ledger.OwnTransfer{}, entries: map[string]*ledger.BankEntry{},
 		naming: map[string][]*ledger.BankEntry{}, accounts: map[federation.Region][]string{},
+		alike: map[likeness][]*ledger.BankEntry{},
 	}
 	var err, unread, undated error
 	b.began, undated = b.view.ListsBegan()
@@ -111,6 +113,7 @@ func ReadBook(v ledger.View, in ledger.InForce) (*Book, error) {
 
 func (b *Book) addEntry(e *ledger.BankEntry) {
 	b.entries[e.ID], b.naming[e.Remark] = e, append(b.naming[e.Remark], e)
+	b.alike[makeLikeness(e)] = append(b.alike[makeLikeness(e)], e)
 }
 
 // listEntries lists the oldest first.

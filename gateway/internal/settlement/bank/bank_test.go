@@ -75,7 +75,8 @@ func TestIrregularEntriesAreOpenWork(t *testing.T) {
 	t.Parallel()
 	countrytest.WithTransfers(t, func(w *countrytest.Country, reference string) {
 		w.Must(w.Match(beijing, beijing, entry("1", fuzhou, 400_00, reference), entry("2", fuzhou, 400_00, reference)))
-		w.WantState(beijing, fuzhou, "confirmed 400.00 double")
+		w.WantState(beijing, fuzhou, "confirmed 400.00")
+		w.WantAlarms(beijing, ledger.AlarmBankDiffers)
 		w.Must(w.Decide(beijing, "2", admin.AsPayment, reference))
 		w.WantState(beijing, fuzhou, "confirmed 800.00 double")
 		w.WantAlarms(beijing, ledger.AlarmBankDiffers)
@@ -84,7 +85,7 @@ func TestIrregularEntriesAreOpenWork(t *testing.T) {
 		w.WantState(beijing, fuzhou, "confirmed 400.00")
 		w.WantAlarms(beijing)
 		w.Must(w.Match(beijing, beijing, entry("4", fuzhou, -400_00, reference)))
-		w.WantState(beijing, fuzhou, "confirmed 400.00 returned")
+		w.WantState(beijing, fuzhou, "confirmed 400.00")
 		w.WantAlarms(beijing, ledger.AlarmBankDiffers)
 		w.Reverse(beijing, reference)
 		w.Work(beijing)

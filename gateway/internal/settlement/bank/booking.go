@@ -130,7 +130,7 @@ func (k *booking) finish() error {
 			return err
 		}
 		k.c.Transfers = append(k.c.Transfers, t.Book)
-		k.c.Alarms = append(k.c.Alarms, k.listIssueAlarms(t, k.office.Now())...)
+		k.c.Alarms = append(k.c.Alarms, listIssueAlarms(t, k.office.Now())...)
 	}
 	return k.fitFormat()
 }

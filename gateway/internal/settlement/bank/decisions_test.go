@@ -22,7 +22,7 @@ func TestOperatorsStateTheFee(t *testing.T) {
 	withDebt(t, func(w *countrytest.Country, reference string) {
 		order := w.WantList(fuzhou, "400.00").Payments[0].Order
 		w.Must(w.Match(fuzhou, fuzhou, entry("1", beijing, -400_00, reference), entry("2", beijing, 395_00, reference)))
-		w.WantState(fuzhou, beijing, "paid 400.00 returned")
+		w.WantState(fuzhou, beijing, "paid 400.00")
 		for _, fee := range []string{"", ":5.01", ":-1", ":five"} {
 			wantText(w, w.Decide(fuzhou, "2", admin.AsReturn, order+fee), "is 5.00 less")
 		}
@@ -123,22 +123,27 @@ func TestSuccessorPaysTheOtherHalf(t *testing.T) {
 	})
 }
 
+// startAtFormat starts new regions with an older format. Fuzhou and Xiamen owe Beijing 400.00 and 300.00 in a round.
+func startAtFormat(w *countrytest.Country, format int) {
+	w.Data.Version = 0
+	for _, code := range five {
+		w.Start(code, consensustest.Backup{})
+		w.Put(code, &ledger.Upgrade{Format: format})
+		p := federation.BankAliasPrefixes(code)
+		w.AddAlias(code, p[0]+countrytest.AccountOf(code), p[1]+"测试医保基金", p[2]+"测试银行")
+	}
+	w.PublishDirectory()
+	w.Owe(w.Day, fuzhou, beijing, 400_00)
+	w.Owe(w.Day, xiamen, beijing, 300_00)
+	countrytest.PassTime(10 * time.Minute)
+	w.ClearEverywhere()
+}
+
 // TestTransferFromBeforeTheListsIsAssumed: the office may have paid a round before it had payment lists.
 func TestTransferFromBeforeTheListsIsAssumed(t *testing.T) {
 	t.Parallel()
 	countrytest.Run(t, five, func(w *countrytest.Country) {
-		w.Data.Version = 0
-		for _, code := range five {
-			w.Start(code, consensustest.Backup{})
-			w.Put(code, &ledger.Upgrade{Format: ledger.FormatCenter - 1})
-			p := federation.BankAliasPrefixes(code)
-			w.AddAlias(code, p[0]+countrytest.AccountOf(code), p[1]+"测试医保基金", p[2]+"测试银行")
-		}
-		w.PublishDirectory()
-		w.Owe(w.Day, fuzhou, beijing, 400_00)
-		w.Owe(w.Day, xiamen, beijing, 300_00)
-		countrytest.PassTime(10 * time.Minute)
-		w.ClearEverywhere()
+		startAtFormat(w, ledger.FormatCenter-1)
 		x := w.FindTransfer(fuzhou, beijing)
 		w.Put(fuzhou, &ledger.Upgrade{Format: ledger.FormatCorrections - 1})
 		wantText(w, w.Match(fuzhou, fuzhou), "upgrade is not finished")

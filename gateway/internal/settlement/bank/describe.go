@@ -29,7 +29,7 @@ func describeEntry(e ledger.BankShare) admin.BankEntry {
 	return admin.BankEntry{
 		ID: e.ID, Serial: e.Serial, Day: e.Day.String(), Incoming: e.Incoming, Amount: e.Amount.String(), Account: e.Account,
 		Remark: e.Remark, Transfer: e.Transfer, Why: e.Why, Void: e.Void, Whole: formatOptional(e.Whole),
-		Fee: formatOptional(e.Fee),
+		Fee: formatOptional(e.Fee), Label: e.Label,
 	}
 }
 
@@ -44,7 +44,7 @@ func (b *Book) describeOrders(t *ledger.OwnTransfer) []admin.BankOrder {
 		}
 		all = append(all, admin.BankOrder{
 			ID: NameOrder(t.Reference, i+1), List: o.List, At: o.At, Account: o.Account, Amount: o.Amount.String(),
-			Paid: t.Book.SumPaid(i + 1).String(), State: state,
+			Paid: t.Book.SumPaid(i + 1).String(), State: state, Copies: max(o.Prints-1, 0),
 		})
 	}
 	amount, state := t.Book.Waived, admin.OrderCanceled
@@ -82,7 +82,8 @@ func (b *Book) Describe(t *ledger.OwnTransfer, out *admin.ClearingTransfer) {
 	out.Reference, out.Peer, out.Incoming = t.Reference, string(t.Peer), t.Incoming
 	out.Settled, out.PossiblyPaid = t.SumSettled().String(), b.isOwed(t) && b.sumAssumed(t) > 0
 	out.Orders, out.Listable = b.describeOrders(t), formatOptional(b.sumListable(t))
-	out.Issue, _ = b.findIssue(t)
+	out.Copied = b.MayHaveCopy(t)
+	out.Issue, _ = findIssue(t)
 	if listed := t.SumInstructed(); listed > 0 {
 		out.Instructed, out.InstructedAmount = t.Instruction.At, listed.String()
 	}
@@ -105,8 +106,18 @@ func (b *Book) Describe(t *ledger.OwnTransfer, out *admin.ClearingTransfer) {
 
 // IsOpen reports whether this region still has something to do or to wait for with a transfer.
 func (b *Book) IsOpen(t *ledger.OwnTransfer) bool {
-	issue, _ := b.findIssue(t)
-	return issue != "" || b.lacksMark(t)
+	issue, _ := findIssue(t)
+	isUndecided := func(e *ledger.BankEntry) bool { return e.SumOpen() > 0 }
+	return issue != "" || b.lacksMark(t) || slices.ContainsFunc(b.naming[t.Reference], isUndecided)
+}
+
+// AwaitsEntry reports whether a statement should still bring a debit for an order, or a credit for a transfer.
+func (b *Book) AwaitsEntry(t *ledger.OwnTransfer) bool {
+	if t.Incoming {
+		return t.IsPayable() && !b.IsInternal(t) && t.SumSettled() < t.Amount
+	}
+	_, unpaid := listUnpaid(t)
+	return unpaid > 0 || b.isOwed(t) && b.sumAssumed(t) > 0
 }
 
 func (b *Book) lacksMark(t *ledger.OwnTransfer) bool {
@@ -125,6 +136,10 @@ type returnable struct {
 	id     string // of its order, or the reference at the payee
 	paid   money.Amount
 	listed bool // its order was recorded first, so a match has kept the credits that precede it
+}
+
+func (r returnable) measureDistance(e *ledger.BankEntry) money.Amount {
+	return max(r.paid-e.SumOpen(), e.SumOpen()-r.paid)
 }
 
 func (b *Book) listReturnable(t *ledger.OwnTransfer, e *ledger.BankEntry) []returnable {
@@ -147,7 +162,9 @@ func (b *Book) DescribeEntries(month date.Date, out *admin.Clearing) {
 	})
 	out.Returnable = map[string][]admin.BankShare{}
 	for _, e := range b.open[:min(len(b.open), UnidentifiedMax)] {
-		out.Unidentified = append(out.Unidentified, describeEntry(e.Share("", e.SumOpen())))
+		open := describeEntry(e.Share("", e.SumOpen()))
+		open.Explanation, open.Advice = b.explainEntry(e), b.advise(e, recent)
+		out.Unidentified = append(out.Unidentified, open)
 		var named, others []returnable
 		if t := b.transfers[e.Remark]; t != nil {
 			named = b.listReturnable(t, e)
@@ -157,8 +174,9 @@ func (b *Book) DescribeEntries(month date.Date, out *admin.Clearing) {
 				others = append(others, b.listReturnable(t, e)...)
 			}
 		}
-		distance := func(r returnable) money.Amount { return max(r.paid-e.SumOpen(), e.SumOpen()-r.paid) }
-		slices.SortStableFunc(others, func(x, y returnable) int { return cmp.Compare(distance(x), distance(y)) })
+		slices.SortStableFunc(others, func(x, y returnable) int {
+			return cmp.Compare(x.measureDistance(e), y.measureDistance(e))
+		})
 		for _, r := range slices.Concat(named, others)[:min(len(named)+len(others), choicesMax)] {
 			out.Returnable[e.ID] = append(out.Returnable[e.ID], admin.BankShare{ID: r.id, Amount: r.paid.String()})
 		}

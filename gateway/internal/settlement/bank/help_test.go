@@ -62,11 +62,16 @@ func wantText(w *countrytest.Country, got any, want ...string) {
 
 // previewReversal returns what Fuzhou's approver would see, or the error.
 func previewReversal(w *countrytest.Country, id string) any {
-	const at = fuzhou
-	c, err := w.Regions[at].Bank().PlanReversal(w.T.Context(), id)
+	c, err := w.Regions[fuzhou].Bank().PlanReversal(w.T.Context(), id)
 	if err != nil {
 		return err
 	}
+	return summarize(w, c)
+}
+
+// summarize returns what Fuzhou's approver sees of a command.
+func summarize(w *countrytest.Country, c *ledger.BookBank) *admin.ActSummary {
+	const at = fuzhou
 	return countrytest.ReadView(w, at, func(v ledger.View) (*admin.ActSummary, error) {
 		return approval.Reader{View: v, InForce: w.Regions[at].Ledger.InForce(), Hash: federationtest.Hash}.Summarize(c)
 	})

@@ -22,7 +22,8 @@ import (
 const notesMax = 40
 
 // PlanList orders what can be paid now, and returns the command that records this. If there is nothing, it returns a
-// copy of the unpaid orders and no command. A list is never both, so that nobody pays a row again by mistake.
+// copy of the unpaid orders. A list is never both, so that nobody pays a row again by mistake. The command is nil if
+// there is nothing to record.
 func (o *Office) PlanList(ctx context.Context) (*admin.PaymentList, *ledger.Instruct, error) {
 	l := &listing{list: &admin.PaymentList{At: o.Now()}}
 	c, err := withBook(ctx, o, l.plan)
@@ -34,7 +35,7 @@ type listing struct {
 	*Book
 
 	list  *admin.PaymentList
-	c     *ledger.Instruct // nil for a copy
+	c     ledger.Instruct
 	total money.Amount
 }
 
@@ -54,7 +55,7 @@ func (l *listing) plan(b *Book) (*ledger.Instruct, error) {
 	}
 	l.Book, l.list.Region, l.list.Account = b, string(b.in.Self), b.findAccount(b.in.Self).Number
 	if slices.ContainsFunc(b.Transfers, func(t *ledger.OwnTransfer) bool { return b.sumListable(t) > 0 }) {
-		l.c, l.list.Number = new(ledger.Instruct), b.nameList(l.list.At)
+		l.list.Number = b.nameList(l.list.At)
 		if _, taken := b.lists[l.list.Number]; taken {
 			l.list.Number += "-" + strconv.Itoa(len(b.lists))
 		}
@@ -64,8 +65,11 @@ func (l *listing) plan(b *Book) (*ledger.Instruct, error) {
 			return nil, err
 		}
 	}
-	l.list.Total, l.list.Copy = l.total.String(), l.c == nil && l.total > 0
-	return l.c, nil
+	l.list.Total, l.list.Copy = l.total.String(), l.list.Number == "" && l.total > 0
+	if len(l.c.Transfers) == 0 {
+		return nil, nil //nolint:nilnil // there is nothing to record
+	}
+	return &l.c, nil
 }
 
 func (l *listing) leaveOut(t *ledger.OwnTransfer, en, zh string, args ...any) {
@@ -86,6 +90,12 @@ func (b *Book) explainHold(t *ledger.OwnTransfer) bilingual.Text {
 	case debit != "":
 		return bilingual.Format("The open entry %s may be its payment. Say what it is with gateway clearing assign.",
 			"待处理流水 %s 可能就是该划款。请用 gateway clearing assign 说明其性质。", debit)
+	case b.sumAssumed(t) > 0 && b.MayHaveCopy(t):
+		return bilingual.Format("It may already have been paid from a copy or a lost list. Match the statements of all "+
+			"paying accounts since %s. If the bank has neither paid nor received such an order, confirm that by canceling "+
+			"the assumed order %s.",
+			"可能已按副本或丢失的清单支付。请匹配各付款账户自 %s 以来的对账单。如银行既未支付也未收到这样的指令，请取消推定指令 %s，以确认副本未付。",
+			date.Of(t.Of.At), NameOrder(t.Reference, 0))
 	case b.sumAssumed(t) > 0:
 		return bilingual.Format("It may already have been paid. Match the statements of all paying accounts since %s. If "+
 			"the bank has no other debit and no pending order for it, cancel the assumed order %s.",
@@ -105,7 +115,7 @@ func (l *listing) addTransfer(t *ledger.OwnTransfer) error {
 		return nil
 	}
 	if t.Paid.Stands() {
-		if issue, _ := l.findIssue(t); issue != "" || l.isLate(t, l.list.At) {
+		if issue, _ := findIssue(t); issue != "" || l.isLate(t, l.list.At) {
 			l.leaveOut(t, "It counts as paid, but its entries or orders differ, or the payee has not confirmed it in time. "+
 				"Ask the bank, and see gateway clearing show.", "已记为已付，但其流水或指令不符，或收款方未按时确认。请向银行核实，并查看 gateway clearing show。")
 		}
@@ -117,16 +127,18 @@ func (l *listing) addTransfer(t *ledger.OwnTransfer) error {
 	} else if waiting := t.Amount - l.available[t]; waiting > 0 {
 		l.leaveOut(t, "%s waits for money that this region has not received yet.", "其中 %s 元须待本统筹区收到款项后再付。", waiting)
 	}
-	l.addUnpaid(t, l.c == nil && hold.EN == "" && !l.isInDoubt(t) && t.Book.SumOrdered() <= t.Amount)
+	l.addUnpaid(t, l.list.Number == "" && hold.EN == "" && !l.isInDoubt(t) && t.Book.SumOrdered() <= t.Amount)
 	return l.addOrder(t, l.sumListable(t))
 }
 
 // addUnpaid reprints or names the older orders. A copy has only those that the bank could still execute as they are.
 func (l *listing) addUnpaid(t *ledger.OwnTransfer, reprint bool) {
 	unpaid, _ := listUnpaid(t)
+	before := l.total
 	for _, n := range unpaid {
-		o := t.Book.Orders[n-1]
+		o := &t.Book.Orders[n-1]
 		if reprint && o.List != "" && t.Book.SumPaid(n) == 0 && o.Account == l.findAccount(t.Peer).Number {
+			o.Prints = max(o.Prints, 1) + 1
 			l.addRow(t, n)
 			continue
 		}
@@ -138,6 +150,10 @@ func (l *listing) addUnpaid(t *ledger.OwnTransfer, reprint bool) {
 		l.leaveOut(t, "The order %s of %s lacks a debit of %s. Match a current statement. Cancel the order only if the bank "+
 			"will never execute it.", "指令 %s（%s）尚有 %s 元未见扣款。请匹配最新的对账单。仅在银行确认不会执行时才可取消该指令。",
 			NameOrder(t.Reference, n), date.Of(o.At), t.Book.SumUnpaid(n))
+	}
+	// The transfer's new version also stops each waiting decision whose approver would not know of the copy.
+	if l.total > before && l.in.Format >= ledger.FormatBills {
+		l.c.Transfers = append(l.c.Transfers, t.Book)
 	}
 }
 
@@ -157,9 +173,13 @@ func (l *listing) addOrder(t *ledger.OwnTransfer, amount money.Amount) error {
 	}
 	// Nobody may have verified the account of an order that was never paid.
 	next.Changed = next.Changed || t.Instruction.Changed && t.Book.SumAllocated() == 0
-	t.Book.Orders = append(t.Book.Orders, ledger.BankOrder{
+	order := ledger.BankOrder{
 		List: l.list.Number, At: l.list.At, Account: account.Number, Changed: next.Changed, Amount: amount,
-	})
+	}
+	if l.in.Format >= ledger.FormatBills {
+		order.Prints = 1
+	}
+	t.Book.Orders = append(t.Book.Orders, order)
 	l.c.Instructions, l.c.Transfers = append(l.c.Instructions, next), append(l.c.Transfers, t.Book)
 	l.addRow(t, len(t.Book.Orders))
 	return err
@@ -205,7 +225,8 @@ func MakeListTable(list *admin.PaymentList) spreadsheet.Page {
 	for _, p := range list.Payments {
 		var notes []string
 		if list.Copy {
-			page.Name, notes = "副本 COPY", append(notes, "副本，勿重复支付 COPY: do not pay twice")
+			page.Name = "副本 COPY"
+			notes = append(notes, "副本，勿重复支付，不得用于重付退汇 COPY: do not pay twice, and never use it to repay a return")
 		}
 		if p.AccountChanged {
 			notes = append(notes, "【账户已变更，请电话核实】 ACCOUNT CHANGED: verify it by phone")

@@ -41,6 +41,10 @@ type matching struct {
 	beginnings  map[string]bool     // of the transfers' references
 	seen        map[string]int      // the rows by the IDs of their entries
 	loose       []*ledger.BankEntry // the rows so far that count for no transfer
+
+	account    string                    // the statement's, as the directory has it, or empty if that is unclear
+	hasSeveral bool                      // this region has or had several accounts
+	known      map[int]*ledger.BankEntry // the entries of other exports, by row
 }
 
 // PlanMatch returns the command that records a statement's entries about clearing, and the rows in keep. It has no
@@ -78,6 +82,8 @@ func newMatching(k *booking, s *bankfile.Statement) *matching {
 			m.beginnings[t.Reference[:n]] = true
 		}
 	}
+	m.findOwnAccount()
+	m.findKnownRows()
 	return m
 }
 
@@ -124,6 +130,12 @@ func (m *matching) findReferences(remark string) ([]string, []string) {
 	})
 }
 
+// joinReferences returns what an entry keeps of a remark. The rest may name a person.
+func joinReferences(whole, cut []string) string {
+	all := slices.Concat(whole, cut)
+	return strings.Join(all[:min(len(all), linksMax)], " ")
+}
+
 func (m *matching) isOwnAccount(shown string) bool {
 	return m.isAccountOf(shown, m.in.Self) && !m.isAccountOf(shown, m.others...)
 }
@@ -160,21 +172,31 @@ func (m *matching) nameEntry(row *bankfile.Entry, references []string) string {
 	return "b-" + hex.EncodeToString(sum[:8])
 }
 
-func (m *matching) addRow(row *bankfile.Entry, keep bool) error {
-	whole, cut := m.findReferences(row.Remark)
-	references := slices.Concat(whole, cut)
+// findID returns the ID of the stored entry that a row is, or else a new one.
+func (m *matching) findID(row *bankfile.Entry, whole []string) string {
 	id := m.nameEntry(row, whole)
 	if bare := m.nameEntry(row, nil); m.entries[id] == nil && m.entries[bare] != nil && m.seen[bare] == 0 {
 		id = bare // an earlier export lacked the remark
 	}
+	if e := m.entries[id]; e != nil && e.Own != "" && m.account != "" && e.Own != m.account {
+		id = m.nameEntry(row, append([]string{m.account}, whole...)) // two accounts can use the same serial
+	}
 	for n, first := 2, id; len(whole) == 0 && m.seen[id] != 0; n++ { // the fees of a batch can look alike
 		id = fmt.Sprintf("%s-%d", first, n)
 	}
+	if e := m.known[row.Row]; e != nil && m.entries[id] == nil && m.seen[e.ID] == 0 {
+		return e.ID
+	}
+	return id
+}
+
+func (m *matching) addRow(row *bankfile.Entry, keep bool) error {
+	whole, cut := m.findReferences(row.Remark)
+	id := m.findID(row, whole)
 	e := cmp.Or(m.entries[id], &ledger.BankEntry{
 		ID: id, Serial: row.Serial, Day: row.Day, Incoming: row.Incoming, Amount: row.Amount, Account: row.Account,
 	})
-	// The rest of a remark may name a person.
-	e.Remark = cmp.Or(strings.Join(references[:min(len(references), linksMax)], " "), e.Remark)
+	e.Remark = cmp.Or(joinReferences(whole, cut), e.Remark)
 	first := m.seen[id]
 	if m.seen[id] = row.Row; m.entries[id] == nil && !keep && !m.concernsClearing(row, e) {
 		m.c.Other++
@@ -185,6 +207,9 @@ func (m *matching) addRow(row *bankfile.Entry, keep bool) error {
 			"第 %d 行：流水 %s 已出现在第 %d 行，请重新导出对账单。", row.Row, row.Serial, first)
 	}
 	e.Account = cmp.Or(row.Account, e.Account)
+	if m.in.Format >= ledger.FormatBills {
+		e.Own, e.Label = cmp.Or(e.Own, m.account), cmp.Or(e.Label, lookUpLabel(row.Remark).word)
+	}
 	if m.matchEntry(e); len(m.changed) > EntriesMax {
 		return reject("Row %d: the statement has more than %d new entries about clearing. Export a shorter period.",
 			"第 %d 行：对账单中与清算有关的新流水超过 %d 笔，请缩短导出期间。", row.Row, EntriesMax)

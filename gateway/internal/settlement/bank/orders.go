@@ -48,6 +48,14 @@ func (b *Book) isInDoubt(t *ledger.OwnTransfer) bool {
 	return !t.Incoming && (t.Book.Doubt || t.Book.Cleared != b.nameGap(t) || b.in.History.InRecovery())
 }
 
+// MayHaveCopy reports whether one of a transfer's orders has been on a copy. That cannot be ruled out for a list that is
+// older than the records of copies, or than a restore.
+func (b *Book) MayHaveCopy(t *ledger.OwnTransfer) bool {
+	return slices.ContainsFunc(t.Book.Orders, func(o ledger.BankOrder) bool {
+		return o.List != "" && (o.Prints != 1 || o.At.Before(b.in.History.Began))
+	})
+}
+
 func sumUnordered(t *ledger.OwnTransfer) money.Amount { return max(t.Amount-t.Book.SumOrdered(), 0) }
 
 // sumAssumed returns the amount of the assumed order. It grows when another order is canceled, because a lost list may

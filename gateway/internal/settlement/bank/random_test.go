@@ -36,10 +36,11 @@ type payment struct {
 	amount        money.Amount
 	debit, credit string // the serials at the payer; the credit is its return
 	arrived       bool
+	repaid        bool // from a copy, after its return
 }
 
 // office is a finance office with its bank. It pays every new row without asking, and a copy if the bank lacks that
-// order. Its cancellations are right, and all its other decisions may be wrong.
+// order or has returned it. Its cancellations are right, and all its other decisions may be wrong.
 type office struct {
 	*countrytest.Country
 
@@ -55,6 +56,8 @@ type office struct {
 	waiting, saved []state.Command
 	backup         consensustest.Backup
 	story          []string
+	confirmed      bool            // it has said that no copy was paid, and pays none afterward
+	copies         map[string]bool // the lists of which the office has a copy
 }
 
 func (o *office) tell(format string, args ...any) {
@@ -133,6 +136,7 @@ func (o *office) payList() {
 	list := o.TakeList(o.payer)
 	for _, row := range list.Payments {
 		o.tell("list %s has %s over %s, copy %t", row.List, row.Order, row.Amount, list.Copy)
+		o.copies[row.List] = o.copies[row.List] || list.Copy
 		known := o.withdrawn[row.List] || o.sum(func(p *payment) bool { return p.list == row.List }) > 0
 		if (!list.Copy || !known) && !o.oneIn(8) {
 			o.payments = append(o.payments, &payment{order: row.Order, list: row.List, amount: o.ParseAmount(row.Amount)})
@@ -140,6 +144,16 @@ func (o *office) payList() {
 	}
 	if paid := o.sum(func(p *payment) bool { return p.credit == "" }); paid > o.funds {
 		o.T.Fatalf("the lists pay %s of %s:\n%s", paid, o.funds, strings.Join(o.story, "\n"))
+	}
+}
+
+// repayFromCopy ignores the copy's warning, as long as the gateway has not ordered the returned amount again.
+func (o *office) repayFromCopy() {
+	p := pick(o, o.filter(func(p *payment) bool { return p.credit != "" && !p.repaid && o.copies[p.list] })...)
+	if p != nil && o.findAllocation(p.credit).Amount == 0 && !o.confirmed {
+		o.tell("repay row %s from a copy", p.credit)
+		p.repaid = true
+		o.payments = append(o.payments, &payment{order: o.reference, amount: p.amount})
 	}
 }
 
@@ -179,7 +193,12 @@ func (o *office) addOtherBusiness() {
 	)()
 }
 
-// planMatch takes any period. Some exports have other serial numbers.
+// findRow returns the bank's serial of an entry, in whichever form it was exported.
+func findRow(serial string) string {
+	return strings.TrimSuffix(serial[strings.Index(serial, "/")+1:], "x")
+}
+
+// planMatch takes any period. Some exports have other serial numbers, and some have only a balance.
 func (o *office) planMatch(at federation.Region) (*ledger.BookBank, error) {
 	rows, suffix := slices.Clone(o.rows[at]), pick(o, "", "", "", "", "", "x")
 	if o.oneIn(4) {
@@ -187,7 +206,11 @@ func (o *office) planMatch(at federation.Region) (*ledger.BookBank, error) {
 		rows = rows[o.rng.IntN(len(rows)+1):]
 	}
 	var keep []int
+	isBare := suffix == "" && o.oneIn(4)
 	for i := range rows {
+		if isBare {
+			rows[i] = dropSerial(rows[i], rows[i].Serial)
+		}
 		if rows[i].Serial += suffix; rows[i].Account == countrytest.AccountOf(stranger) && o.oneIn(2) {
 			keep = append(keep, i+2)
 		}
@@ -215,7 +238,7 @@ func (o *office) findAllocation(serial string) ledger.Allocation {
 	for _, t := range o.ReadBook(o.payer).Transfers {
 		for _, a := range t.Book.Allocations {
 			if slices.ContainsFunc(t.Entries, func(e ledger.BankEntry) bool {
-				return e.ID == a.Entry && strings.TrimSuffix(e.Serial, "x") == serial
+				return e.ID == a.Entry && findRow(e.Serial) == serial
 			}) {
 				return a
 			}
@@ -227,7 +250,7 @@ func (o *office) findAllocation(serial string) ledger.Allocation {
 // explainEntries says what the bank knows about each open entry.
 func (o *office) explainEntries() {
 	for _, e := range o.ReadStatement(o.payer).Unidentified {
-		serial, d := strings.TrimSuffix(e.Serial, "x"), admin.BankDecision{ID: e.ID, As: admin.AsOther}
+		serial, d := findRow(e.Serial), admin.BankDecision{ID: e.ID, As: admin.AsOther}
 		o.tell("%s is row %s", e.ID, e.Serial)
 		switch p := cmp.Or(o.filter(func(p *payment) bool { return p.debit == serial || p.credit == serial })...); {
 		case o.findAllocation(serial).Amount != 0:
@@ -254,6 +277,7 @@ func (o *office) cancel() {
 		return p.list == order.List || o.findAllocation(p.debit).Amount < p.amount
 	}) == 0 {
 		o.withdrawn[order.List] = true
+		o.confirmed = o.confirmed || order.Assumed
 		o.decide(admin.BankDecision{ID: order.ID, As: admin.AsCancel})
 	}
 }
@@ -283,9 +307,10 @@ func (o *office) makeMistake() {
 func (o *office) play() bool {
 	steps := []func(){
 		o.collect, o.payList, o.payList, o.execute, o.execute, o.sendBack, o.sendBack, o.addOtherBusiness, o.match, o.match,
-		o.explainEntries, o.explainEntries, o.cancel, o.makeMistake, o.approveLate, o.saveOrRestore,
+		o.explainEntries, o.explainEntries, o.cancel, o.makeMistake, o.approveLate, o.saveOrRestore, o.repayFromCopy,
+		o.cancel, o.cancel, o.execute, o.match, o.explainEntries,
 	}
-	for range 20 + o.rng.IntN(120) {
+	for range 20 + o.rng.IntN(160) {
 		countrytest.PassTime(time.Second)
 		if pick(o, steps...)(); o.oneIn(40) {
 			o.matchAtPayee()
@@ -313,6 +338,7 @@ func playOffices(model office) {
 		o.Start(o.payee, payee)
 		o.rng = rand.New(rand.NewPCG(seed, uint64(o.reference[1])))
 		o.rows, o.withdrawn = map[federation.Region][]bankfile.Entry{}, map[string]bool{}
+		o.copies = map[string]bool{}
 		if o.play() {
 			paidAgain++
 		}

@@ -8,12 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"gongji/federation/federationtest"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/formats/bankfile"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/ops/approval"
 	"gongji/gateway/internal/settlement/bank"
 	"gongji/gateway/internal/simtest/countrytest"
 )
@@ -62,9 +60,7 @@ func TestOneRequestWarnsOfOtherBusiness(t *testing.T) {
 			{ID: open[0].ID, As: admin.AsReturn, Of: []admin.BankShare{{ID: order}}}, {ID: open[1].ID, As: admin.AsOther},
 		})
 		w.Must(err)
-		shown := countrytest.ReadView(w, fuzhou, func(v ledger.View) (*admin.ActSummary, error) {
-			return approval.Reader{View: v, InForce: w.Regions[fuzhou].Ledger.InForce(), Hash: federationtest.Hash}.Summarize(c)
-		})
+		shown := summarize(w, c)
 		if w.Put(fuzhou, c); !strings.Contains(fmt.Sprint(shown), "WARNING") {
 			wantNothingNew(w, fuzhou, "the approver saw no warning")
 		}

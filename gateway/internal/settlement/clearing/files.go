@@ -166,8 +166,8 @@ func (t tables) addIrregular(s *admin.Clearing) {
 func MakeTables(s *admin.Clearing) []spreadsheet.Page { return fillTables(s).dropEmpty() }
 
 // MakeScreenTables is MakeTables for a terminal. It has no signatures, and long lists of all parties are reduced to the
-// rows of this region.
-func MakeScreenTables(s *admin.Clearing) []spreadsheet.Page {
+// rows of this region. Unless all is set, it has only this region's transfers and what needs attention.
+func MakeScreenTables(s *admin.Clearing, all bool) []spreadsheet.Page {
 	const rowsMax = 64
 	t := fillTables(s)
 	for _, table := range []int{tableStopped, tablePositions, tableTransfers} {
@@ -181,7 +181,21 @@ func MakeScreenTables(s *admin.Clearing) []spreadsheet.Page {
 			})...)
 		}
 	}
-	return slices.Delete(t, tableSignatures, tableSignatures+1).dropEmpty()
+	if all {
+		return slices.Delete(t, tableSignatures, tableSignatures+1).dropEmpty()
+	}
+	brief := tables{t[tableDisputes], t[tableStopped], t[tableMissing], t[tableOwn]}
+	if slices.ContainsFunc(listOwnTransfers(s), needsCancellation) {
+		brief = append(brief, t[tableOrders])
+	}
+	if len(s.Rounds) == 0 || len(t[tableLate].Rows) > 1 {
+		brief = append(brief, t[tableUncleared])
+	}
+	return append(brief, t[tableLate], t[tableIrregular]).dropEmpty()
+}
+
+func needsCancellation(x admin.ClearingTransfer) bool {
+	return x.PossiblyPaid || x.Issue == ledger.IssueOverordered
 }
 
 func (t tables) dropEmpty() []spreadsheet.Page {

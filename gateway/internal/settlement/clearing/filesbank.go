@@ -55,6 +55,9 @@ func (t tables) addEntry(table int, e *admin.BankEntry, note string) {
 	if e.Incoming {
 		in, out = out, in
 	}
+	if e.Label != "" {
+		note += " " + e.Label
+	}
 	if e.Whole != "" {
 		note += " 整笔 part of " + e.Whole
 	}
@@ -78,7 +81,11 @@ func (t tables) addBank(s *admin.Clearing) {
 			if o.Assumed {
 				o.List = "推定 assumed"
 			}
-			t.addRow(tableOrders, o.ID, o.List, o.Account, bankWords[o.State]+" "+o.State, o.Paid, o.Amount)
+			state := bankWords[o.State] + " " + o.State
+			if o.Copies > 0 {
+				state += ", 副本 copies " + strconv.Itoa(o.Copies)
+			}
+			t.addRow(tableOrders, o.ID, o.List, o.Account, state, o.Paid, o.Amount)
 		}
 	}
 	for _, e := range s.OtherBusiness {

@@ -42,7 +42,7 @@ func TestCountryClearsInOneRound(t *testing.T) {
 			w.T.Fatalf("%d rounds with %d transfers", rounds, transfers)
 		}
 		s := w.ReadStatement(w.Codes[0])
-		for _, page := range clearing.MakeScreenTables(s) {
+		for _, page := range clearing.MakeScreenTables(s, true) {
 			if len(page.Rows) > 40 {
 				w.T.Errorf("the table %s has %d rows on the screen", page.Name, len(page.Rows))
 			}

@@ -2,20 +2,11 @@
 
 import { Answer, callNode } from "../api.js";
 import { h } from "../dom.js";
-import {
-  drawCommand,
-  drawField,
-  drawForm,
-  drawLongTable,
-  drawMark,
-  drawNote,
-  drawProgress,
-  drawSection,
-} from "../parts.js";
+import { drawCommand, drawField, drawForm, drawLongTable, drawNote, drawProgress, drawSection } from "../parts.js";
 import { hasManyPeers } from "../peers.js";
 import { readAddress, state, writeAddress } from "../state.js";
 import { formatMoney, formatTime, nameRegion, readClock, t } from "../words.js";
-import { listSums, nameSums, tabulateBank, tabulateDisputes, tabulateTransfers } from "./moneybank.js";
+import { drawCell, listSums, nameSums, tabulateBank, tabulateDisputes } from "./moneybank.js";
 import { drawMonth } from "./moneymonth.js";
 
 const loadEvery = 30e3;
@@ -25,8 +16,11 @@ const attendedFor = 120e3; // each call counts as a use of the session, so a pag
 const answer = new Answer();
 let loaded = 0;
 
-/** @typedef {string | { yuan: string | undefined } | { level: string, text: string } | { id: string } | { control: HTMLElement }} Cell */
-/** @typedef {{ title: string, header: string[], rows: Cell[][], empty?: string, below?: import("../dom.js").Child }} Table */
+/** @typedef {string | { yuan: string | undefined } | { level: string, text: string } | { id: string } | { control: HTMLElement } | { lines: string[] }} Cell */
+/**
+ * A table is in the fold, unless it is urgent or has a red cell.
+ * @typedef {{ title: string, header: string[], rows: Cell[][], urgent?: boolean, below?: import("../dom.js").Child }} Table
+ */
 
 const isAttended = () => (state.caller?.role || "observer") === "observer" || Date.now() - state.used < attendedFor;
 
@@ -74,6 +68,7 @@ function tabulateDays(days, o) {
       judgeDay(d, inboxes.has(d.peer)),
       ...[d.payable?.owed, d.receivable?.owed, d.net].map((yuan) => ({ yuan })),
     ]),
+    urgent: !!open,
     below: open && drawCommand(`gateway reconcile close --day ${open.day} --peer ${open.peer} --admin URL`),
   };
 }
@@ -96,6 +91,7 @@ function tabulateUncleared(c) {
       u.disputed?.join(", ") ?? "—",
       u.late ? { level: "down", text: u.late.join(", ") } : "—",
     ]),
+    urgent: !!c.waits_for,
     below:
       c.waits_for &&
       drawNote("warn", t("有批次等待发起方决定：", "A round is waiting for its organizer: "), nameRegion(c.waits_for)),
@@ -134,6 +130,7 @@ function tabulateStopped(c) {
       nameRegion(r.organizer),
       { yuan: r.amount },
     ]),
+    urgent: c.do_not_pay?.some((r) => r.why !== "rejected"),
     below: next && [
       waiting,
       h(
@@ -208,6 +205,7 @@ function tabulateRound(r) {
         `轧差后划款 ${r.transfer_count} 笔，共 ${after}；两两结算需 ${r.pair_transfers} 笔，共 ${before}。`,
         `Transfers after netting: ${r.transfer_count}, totaling ${after}. Without netting: ${r.pair_transfers}, totaling ${before}.`,
       ),
+      !!r.settlement && [t("清算中心：", " Clearing center: "), nameRegion(r.organizer)],
     ),
   };
 }
@@ -245,7 +243,6 @@ function listTables(o) {
   return [
     ...tabulateDisputes(c),
     ...tabulateStopped(c),
-    tabulateTransfers(c),
     ...tabulateBank(c),
     tabulateDays(days, o),
     ...tabulateIrregular(c),
@@ -266,23 +263,43 @@ function putProblemsFirst(rows) {
   return [...rows].sort((a, b) => rank(b) - rank(a));
 }
 
-/** @param {Cell} cell */
-function drawCell(cell) {
-  if (typeof cell === "string") return cell;
-  if ("control" in cell) return cell.control;
-  if ("id" in cell) return h("span.id", {}, cell.id);
-  return "yuan" in cell
-    ? h("span.time", {}, formatMoney(cell.yuan))
-    : h("div.judgement", {}, drawMark(cell.level), cell.text);
-}
-
 /** A negative amount goes as a number, or it would be taken for a formula. @param {Cell} cell */
 function exportCell(cell) {
   if (typeof cell === "string") return cell;
   if ("control" in cell) return "";
   if ("id" in cell) return cell.id;
+  if ("lines" in cell) return cell.lines.join(" ");
   if ("text" in cell) return cell.text;
   return cell.yuan?.startsWith("-") ? Number(cell.yuan) : cell.yuan;
+}
+
+/** @param {Table} x */
+const isUrgent = (x) =>
+  x.urgent || x.rows.flat().some((cell) => typeof cell !== "string" && "level" in cell && cell.level === "down");
+
+/** @param {api.Overview} o */
+function drawTables(o) {
+  const tables = listTables(o).filter((x) => x.rows.length > 0 || x.below);
+  const folded = tables.filter((x) => !isUrgent(x));
+  /** @param {Table} x */
+  const draw = (x) => {
+    const rows = (hasManyPeers(o) ? putProblemsFirst(x.rows) : x.rows).map((row) => row.map(drawCell));
+    return drawSection(x.title, rows.length > 0 && drawLongTable(x.header, rows), x.below);
+  };
+  return [
+    h("div.stack", {}, tables.filter(isUrgent).map(draw)),
+    folded.length > 0 &&
+      h(
+        "details",
+        { id: "money-more" },
+        h(
+          "summary",
+          {},
+          t("更多：付款指令、银行流水、余额和对账", "More: orders, bank entries, balances and reconciliation"),
+        ),
+        h("div.stack", {}, folded.map(draw)),
+      ),
+  ];
 }
 
 function drawMonthChoice() {
@@ -311,21 +328,7 @@ export const money = {
   draw: (o) => [
     drawProgress(answer),
     h("div", {}, answer.value && drawMonth(answer.value[1], answer.value[2])),
-    h(
-      "div.stack",
-      {},
-      listTables(o).map((x) =>
-        drawSection(
-          x.title,
-          drawLongTable(
-            x.header,
-            (hasManyPeers(o) ? putProblemsFirst(x.rows) : x.rows).map((row) => row.map(drawCell)),
-            x.empty,
-          ),
-          x.below,
-        ),
-      ),
-    ),
+    h("div.stack", {}, drawTables(o)),
     drawMonthChoice(),
   ],
   listRows: (o) => listTables(o).flatMap((x) => [[x.title], x.header, ...x.rows.map((row) => row.map(exportCell))]),

@@ -2,12 +2,23 @@
 
 import { drawAct } from "../acts.js";
 import { h } from "../dom.js";
-import { drawCommand } from "../parts.js";
+import { drawCommand, drawMark } from "../parts.js";
 import { formatMoney, formatTime, nameRegion, say, t } from "../words.js";
-import { drawChoice, drawChoices, drawSubmission } from "./moneydecide.js";
+import { drawChoice, drawChoices, drawSubmission, nameDecision } from "./moneydecide.js";
 
 /** @typedef {import("./money.js").Cell} Cell */
 /** @typedef {import("./money.js").Table} Table */
+
+/** @param {Cell} cell */
+export function drawCell(cell) {
+  if (typeof cell === "string") return cell;
+  if ("control" in cell) return cell.control;
+  if ("lines" in cell) return cell.lines.map((line) => h("p", {}, line));
+  if ("id" in cell) return h("span.id", {}, cell.id);
+  return "yuan" in cell
+    ? h("span.time", {}, formatMoney(cell.yuan))
+    : h("div.judgement", {}, drawMark(cell.level), cell.text);
+}
 
 export const nameSums = () => [t("应付", "Payable"), t("应收", "Receivable"), t("净额", "Net")];
 
@@ -70,7 +81,7 @@ function judgeTransfer(x) {
 }
 
 /** @type {(c: api.Clearing) => Table} */
-export function tabulateTransfers(c) {
+function tabulateTransfers(c) {
   const own = listOwnTransfers(c);
   const next = own.find((x) => x.state === "due" || (x.state === "paid" && x.incoming));
   /** @type {(region: string, x: api.ClearingTransfer, isPeer?: boolean) => string} */
@@ -107,9 +118,7 @@ export function tabulateTransfers(c) {
       { yuan: x.settled },
       isConfirmedByHand(x) ? offerReversal(x.reference ?? "", effect, t("撤回确认", "Withdraw")) : "—",
     ]),
-    empty: c.rounds
-      ? t("本区无须划款。", "This region has no transfer to make or receive.")
-      : t("该月尚无清算批次。", "This month has no clearing round yet."),
+    urgent: true,
     below:
       next &&
       h(
@@ -123,8 +132,8 @@ export function tabulateTransfers(c) {
   };
 }
 
-/** @type {(title: string, about: string, entries: api.BankEntry[], describe: (e: api.BankEntry) => Cell[]) => Table} */
-function tabulateEntries(title, about, entries, describe) {
+/** @type {(title: string, entries: api.BankEntry[], describe: (e: api.BankEntry) => Cell[]) => Table} */
+function tabulateEntries(title, entries, describe) {
   return {
     title,
     header: [
@@ -133,7 +142,7 @@ function tabulateEntries(title, about, entries, describe) {
       t("对方账号", "Other account"),
       t("收入", "Received"),
       t("支出", "Paid"),
-      about,
+      t("附言参考码", "Reference"),
       t("操作", "Action"),
     ],
     rows: entries.map((e) => [
@@ -153,10 +162,15 @@ function tabulateOrders(own) {
     "该指令将恢复有效，其退回流水（如有）将重新待处理。",
     "The order will count again. If it has a return, that entry will be open again.",
   );
-  /** @type {(o: api.BankOrder) => Cell[]} */
-  const describe = (o) => {
+  /** @type {(o: api.BankOrder, x: api.ClearingTransfer) => Cell[]} */
+  const describe = (o, x) => {
     if (o.state === "canceled") return [{ level: "off", text: t("已取消", "Canceled") }, offerReversal(o.id, effect)];
     if (o.state === "paid") return [{ level: "good", text: t("已付", "Paid") }, "—"];
+    if (o.assumed && x.copied)
+      return [
+        { level: "warn", text: t("推定指令，可能已按副本支付", "Assumed, possibly paid from a copy") },
+        { control: drawChoice(o, "cancel", t("确认副本未付", "No copy was paid")) },
+      ];
     const text = o.assumed
       ? t("推定指令，可能已付", "Assumed, possibly paid")
       : t("尚未匹配到全额扣款", "Not fully matched");
@@ -164,6 +178,7 @@ function tabulateOrders(own) {
   };
   return {
     title: t("付款指令", "Orders"),
+    urgent: own.some((x) => x.possibly_paid || x.issue === "overordered"),
     header: [
       t("指令", "Order"),
       t("清单", "List"),
@@ -176,53 +191,54 @@ function tabulateOrders(own) {
     rows: own.flatMap((x) =>
       (x.orders ?? []).map((o) => [
         { id: o.id },
-        { id: o.list ?? "—" },
+        { id: (o.list ?? "—") + (o.copies ? t(`，副本 ${o.copies} 份`, `, copies: ${o.copies}`) : "") },
         nameRegion(x.peer ?? x.to),
         { yuan: o.amount },
         { yuan: o.paid },
-        ...describe(o),
+        ...describe(o, x),
       ]),
     ),
   };
 }
 
+/** @param {api.BankEntry} e */
+function explainEntry(e) {
+  const advice = (e.advice ?? []).map((a) => nameDecision(a.as, e) + t("：", ": ") + say(a.effect));
+  return { lines: [(e.explanation ?? []).map(say).join(t("", " ")) || (e.why ?? ""), ...advice] };
+}
+
 /** @type {(c: api.Clearing) => Table[]} */
 export function tabulateBank(c) {
-  const reasons = new Map([
-    ["no_reference", t("没有有效的参考码", "No valid reference")],
-    ["unknown_reference", t("参考码不明", "Unknown reference")],
-    ["wrong_account", t("对方账号不符", "Wrong account")],
-    ["do_not_pay", t("该划款不得付款", "The transfer must not be paid")],
-    ["serial_used", t("流水号已用于其他划款", "Serial number used for another transfer")],
-    ["too_many", t("该划款的流水过多", "Too many entries for the transfer")],
-    ["several_references", t("有多个参考码", "Several references")],
-    ["wrong_amount", t("金额不符", "Different amount")],
-    ["opposite", t("与划款方向相反", "Opposite direction")],
-    ["repeated", t("该金额已出现过", "Repeated amount")],
-    ["before_order", t("早于其指令", "Older than its order")],
-    ["reversed", t("操作员已撤回", "Undone")],
-    ["rest", t("尚未分配的余额", "Unallocated rest")],
-  ]);
   const own = listOwnTransfers(c);
   const entries = [...(c.unidentified ?? [])].sort((a, b) => a.day.localeCompare(b.day));
   const unpaid = own.flatMap((x) => x.orders ?? []).filter((o) => o.state === "unpaid");
-  const open = tabulateEntries(t("待处理的银行流水", "Open bank entries"), t("原因", "Reason"), entries, (e) => [
-    { level: "down", text: `${reasons.get(e.why ?? "") ?? e.why} ${e.remark ?? ""}`.trim() },
-    { control: drawChoices(e, c, own) },
-  ]);
-  open.below = drawSubmission([...entries, ...unpaid]);
+  const open = {
+    title: t("待处理的银行流水", "Open bank entries"),
+    header: [t("银行流水号", "Serial number"), t("金额", "Amount"), t("说明", "Explanation"), t("决定", "Decision")],
+    rows: entries.map((e) => [
+      { id: e.serial },
+      { yuan: (e.incoming ? "" : "-") + e.amount },
+      explainEntry(e),
+      { control: drawChoices(e, c, own) },
+    ]),
+    urgent: true,
+    below: drawSubmission([...entries, ...unpaid]),
+  };
   const orders = { ...tabulateOrders(own), below: unpaid.length > 0 && drawSubmission([...entries, ...unpaid]) };
   const effect = t("整笔银行流水将重新待处理。", "The whole bank entry will be open again.");
   /** @type {(e: api.BankEntry) => Cell[]} */
   const describe = (e) => [
-    { id: (e.transfer ?? e.remark ?? "—") + (e.fee ? t(`，手续费 ¥${e.fee}`, `, fee ¥${e.fee}`) : "") },
+    {
+      id:
+        [e.transfer ?? e.remark ?? "—", e.label].join(" ").trim() +
+        (e.fee ? t(`，手续费 ¥${e.fee}`, `, fee ¥${e.fee}`) : ""),
+    },
     e.why === "returned" ? t("已退回", "Returned") : offerReversal(e.id, effect),
   ];
-  const reference = t("附言参考码", "Reference");
   // An undecided return of release 0.4.0 is also open. Reversing it would call it other business.
   const allocated = own.flatMap((x) => x.entries ?? []).filter((e) => !entries.some((o) => o.id === e.id && !o.whole));
-  const matched = tabulateEntries(t("已匹配的银行流水", "Matched bank entries"), reference, allocated, describe);
-  const other = tabulateEntries(t("其他业务", "Other business"), reference, c.other_business ?? [], describe);
+  const matched = tabulateEntries(t("已匹配的银行流水", "Matched bank entries"), allocated, describe);
+  const other = tabulateEntries(t("其他业务", "Other business"), c.other_business ?? [], describe);
   const balances = {
     title: t("往来余额（正数为对方应付）", "Balances (positive if the counterparty owes this region)"),
     header: [
@@ -242,7 +258,7 @@ export function tabulateBank(c) {
     header: [t("对方", "Peer"), t("批次", "Round"), ...nameSums()],
     rows: (c.cleared_later ?? []).map((p) => [nameRegion(p.peer), { id: p.round ?? "" }, ...listSums(p.sums)]),
   };
-  return [open, orders, matched, other, balances, later].filter((table) => table.rows.length > 0);
+  return [open, tabulateTransfers(c), orders, matched, other, balances, later].filter((table) => table.rows.length > 0);
 }
 
 /** @type {(c: api.Clearing) => Table[]} */

@@ -23,6 +23,14 @@ function editChoice(item, edit) {
   redraw();
 }
 
+/** @type {(as: string, e: api.BankEntry) => string} */
+export const nameDecision = (as, e) =>
+  ({
+    payment: t(e.incoming ? "收款" : "付款", "Payment"),
+    return: t("退回", "Return"),
+    other: t("其他业务", "Other business"),
+  })[as] ?? as;
+
 /** A second click takes the choice back. @type {(item: Item, as: string, label: string) => HTMLElement} */
 export function drawChoice(item, as, label) {
   const chosen = readChoice(item)?.as === as;
@@ -106,7 +114,6 @@ export function drawChoices(e, c, own) {
       ...s,
       label: nameRegion(own.find((x) => s.id.split("-")[0] === x.reference)?.peer ?? ""),
     }));
-  const payee = e.account && own.find((x) => x.orders?.some((o) => o.account === e.account))?.peer;
   const caution = {
     return: t(
       "付款方将再次支付所欠的款项。仅当收款方或银行退回款项时才选此项，财政拨款不是退回。",
@@ -123,11 +130,8 @@ export function drawChoices(e, c, own) {
     h(
       "div.buttons",
       {},
-      drawChoice(e, "payment", t(e.incoming ? "收款" : "付款", "Payment")),
-      drawChoice(e, "return", t("退回", "Return")),
-      drawChoice(e, "other", t("其他业务", "Other business")),
+      ["payment", "return", "other"].map((as) => drawChoice(e, as, nameDecision(as, e))),
     ),
-    payee && h("small", {}, t("对方账号属于：", "The other account belongs to: "), nameRegion(payee)),
     caution && drawNote("warn", caution),
     d && d.as !== "other" && drawTargets(e, d, d.as === "return" ? listReturnable() : listPayable(e, own)),
   );

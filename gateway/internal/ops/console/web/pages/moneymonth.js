@@ -1,4 +1,4 @@
-// The finance office's month in four steps: review, download the list, upload the statement, approve.
+// The finance office's month in steps: review, download the list, upload the statement, approve.
 
 import { drawOffers, drawSummary } from "../acts.js";
 import { Answer, callNode } from "../api.js";
@@ -7,7 +7,7 @@ import { drawField, drawForm, drawGuarded, drawNote, drawSection, explainObstacl
 import { saveFile } from "../sheet.js";
 import { nodeAddress, redraw } from "../state.js";
 import { formatMoney, formatTime, nameRegion, say, t } from "../words.js";
-import { listOwnTransfers, parseFen } from "./moneybank.js";
+import { drawReview } from "./moneyreview.js";
 
 /** @typedef {import("../dom.js").Child} Child */
 /** @typedef {{ refused?: api.Problems, done?: api.ActSummary }} Match Without either, it waits for approval. */
@@ -28,32 +28,6 @@ const refresh = () => dispatchEvent(new Event("refresh"));
 const findInput = () => /** @type {HTMLInputElement | null} */ (document.getElementById("statement"));
 /** @param {{ busy: boolean }} call */
 const explainWait = (call) => explainObstacle({ roles: ["operator"] }) || (call.busy ? t("处理中…", "Working…") : "");
-
-/** @param {api.ClearingTransfer[]} transfers */
-function describeSum(transfers) {
-  const fen = String(transfers.reduce((sum, x) => sum + parseFen(x.amount), 0n)).padStart(3, "0");
-  const sum = formatMoney(`${fen.slice(0, -2)}.${fen.slice(-2)}`);
-  return t(`${transfers.length} 笔，${sum}`, `${sum} (transfers: ${transfers.length})`);
-}
-
-/** @param {api.Clearing} c */
-function drawReview(c) {
-  const own = listOwnTransfers(c).filter((x) => x.state !== "do_not_pay");
-  const open = own.filter((x) => x.settled !== x.amount && !(x.state === "confirmed" && !x.received));
-  const problems =
-    own.filter((x) => x.issue || x.possibly_paid).length +
-    (c.unidentified ?? []).length +
-    (c.disputes ?? []).filter((d) => d.open).length +
-    (c.do_not_pay ?? []).filter((r) => r.why !== "rejected").length;
-  return [
-    h("p", {}, t("应付：", "Outgoing: "), describeSum(own.filter((x) => !x.incoming))),
-    h("p", {}, t("应收：", "Incoming: "), describeSum(own.filter((x) => x.incoming))),
-    h("p", {}, t("尚未匹配完毕：", "Not fully matched: "), describeSum(open)),
-    c.center && h("small", {}, t("清算中心：", "Clearing center: "), nameRegion(c.center)),
-    problems > 0 &&
-      drawNote("down", t(`下表中有 ${problems} 项需要处理。`, `Items in the tables that need attention: ${problems}`)),
-  ];
-}
 
 async function downloadList() {
   if (await list.take(callNode("POST", "/admin/v1/clearing/instruct?format=xlsx"))) {
@@ -84,8 +58,8 @@ function drawList(l) {
       drawNote(
         "down",
         t(
-          "副本：这些划款可能已经支付。付款前请先向银行核实，切勿重复支付。",
-          "COPY: these transfers may already have been paid. Ask the bank before you pay any of them.",
+          "副本：只可支付从未提交给银行的行。不得用副本重付退汇：请上传对账单并认定退回。",
+          "COPY: pay a row only if the bank has never had it. Never use a copy to repay a return: upload the statement, and record the return.",
         ),
       ),
     payments
@@ -252,8 +226,12 @@ function drawUpload() {
 }
 
 /** @param {api.Work} work */
+const listRequests = (work) =>
+  work.items.filter((item) => item.kind === "act" && item.target?.startsWith("/admin/v1/clearing/"));
+
+/** @param {api.Work} work */
 function drawApprovals(work) {
-  const acts = work.items.filter((item) => item.kind === "act" && item.target?.startsWith("/admin/v1/clearing/"));
+  const acts = listRequests(work);
   return [
     acts.length === 0 &&
       h(
@@ -284,12 +262,16 @@ export function drawMonth(c, work) {
   return drawSection(
     t(`${c.month} 月度清算`, `Monthly clearing for ${c.month}`),
     h(
-      "div.cards.wide",
+      "div.stack",
       {},
-      drawStep("review", t("1. 核对", "1. Review"), drawReview(c)),
-      drawStep("list", t("2. 下载付款清单", "2. Download the payment list"), drawDownload()),
-      drawStep("upload", t("3. 上传银行对账单", "3. Upload the bank statement"), drawUpload()),
-      drawStep("approve", t("4. 复核", "4. Approve"), drawApprovals(work)),
+      drawReview(c, listRequests(work).length > 0),
+      h(
+        "div.cards",
+        {},
+        drawStep("list", t("1. 下载付款清单", "1. Download the payment list"), drawDownload()),
+        drawStep("upload", t("2. 上传银行对账单", "2. Upload the bank statement"), drawUpload()),
+      ),
+      drawStep("approve", t("3. 复核", "3. Approve"), drawApprovals(work)),
     ),
   );
 }

@@ -1,0 +1,58 @@
+package accounts
+
+// This file prints a month's statement for a clerk: the totals and the next step come first.
+
+import (
+	"strings"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/internal/settlement/clearing"
+	"gongji/internal/bilingual"
+)
+
+// sayIndented returns a text as lines. A serial number or an account in it cannot control the terminal.
+func sayIndented(v cli.Voice, indent, en, zh string) string {
+	var text strings.Builder
+	for _, line := range v.SayLines(en, zh) {
+		text.WriteString(indent + cli.DropControls(line) + "\n")
+	}
+	return text.String()
+}
+
+func formatStatement(v cli.Voice, s *admin.Clearing, all bool) string {
+	head := v.Sprintf("%s  %s  清算批次 rounds: %d\n", s.Region, s.Month, len(s.Rounds))
+	next := bilingual.Format("Next step: %s", "下一步：%s", clearing.FindNextStep(s))
+	for _, line := range append(clearing.DescribeTotals(s), next) {
+		head += sayIndented(v, "", line.EN, line.ZH)
+	}
+	parts := []string{head}
+	if s.WaitsFor != "" {
+		parts = append(parts, v.Text("等待发起方决定 / a round is waiting for its organizer: ")+s.WaitsFor+"\n")
+	}
+	for i := range s.Unidentified {
+		parts = append(parts, formatOpenEntry(v, &s.Unidentified[i]))
+	}
+	for _, page := range clearing.MakeScreenTables(s, all) {
+		page.Rows[0] = v.Headings(page.Rows[0]...)
+		parts = append(parts, v.NameTable(page.Name)+"\n"+cli.FormatTable(page.Rows))
+	}
+	if !all {
+		parts = append(parts, sayIndented(v, "", "Add --all for positions, orders, bank entries and balances.",
+			"加 --all 可查看头寸、付款指令、银行流水和往来余额。"))
+	}
+	return strings.Join(parts, "\n")
+}
+
+func formatOpenEntry(v cli.Voice, e *admin.BankEntry) string {
+	head := bilingual.Format("Open entry %s, ¥%s, serial number %s", "待处理流水 %s，¥%s，银行流水号 %s", e.ID, e.Amount, e.Serial)
+	lines := []string{sayIndented(v, "", head.EN, head.ZH)}
+	for _, w := range e.Explanation {
+		lines = append(lines, sayIndented(v, "  ", w.EN, w.ZH))
+	}
+	for _, a := range e.Advice {
+		decision := strings.TrimSuffix(e.ID+"="+a.As+":"+a.Of, ":")
+		lines = append(lines, "  - gateway clearing assign "+decision+"\n", sayIndented(v, "    ", a.Effect.EN, a.Effect.ZH))
+	}
+	return strings.Join(lines, "")
+}
