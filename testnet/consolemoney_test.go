@@ -209,6 +209,11 @@ func TestBankStatementInBrowser(t *testing.T) {
 	c.await(`!$(".decision") && !$("main").innerText.includes("撤回确认")`)
 	c.wantList("", false)
 
+	t.Log("a download without serial numbers has nothing new")
+	c.uploadStatement(fmt.Sprintf("交易日期,支出,收入,余额,对方账号,摘要\n%[1]s,,80.00,1080.00,%[2]s,财政拨款 %[4]s\n"+
+		"%[1]s,240.00,,840.00,%[3]s,%[4]s %[5]s\n%[1]s,5.00,,835.00,%[2]s,\n", c.today, bureau, payee, january, february))
+	c.see("#step-upload", "没有新的内容", "此前已匹配 3 笔")
+
 	t.Log("one return has no reference, and is first taken for other business; another lacks a fee")
 	c.book(credit, "80.00", "B5", payee, "退汇 户名不符")
 	c.book(credit, "155.00", "B6", payee, "退汇 "+february)
@@ -221,6 +226,7 @@ func TestBankStatementInBrowser(t *testing.T) {
 	c.takePictures("money-return")
 	c.submit(payee, "¥5.00")
 	c.wantList("", false)
+	c.takePictures("money-copy")
 	c.confirmCopyUnpaid(february)
 	c.wantList("160.00", false)
 	c.undo("B5")

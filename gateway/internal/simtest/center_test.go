@@ -72,7 +72,7 @@ func playCenter(t *testing.T, p plan) *eventLog {
 	c.makeFamilies()
 	days, kinds := c.planDays(), []string{
 		"settlement", "absent", "confirmed by hand", "reversed", "batch", "kept", "funding", "decided payment",
-		"decided return", "decided other", "decided cancel", "cancellation undone",
+		"decided return", "decided other", "decided cancel", "cancellation undone", "second download",
 	}
 	if p.seed%4 < 2 {
 		c.nameCenter(hubs[0])

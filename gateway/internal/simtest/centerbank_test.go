@@ -202,7 +202,7 @@ func (b *simBank) payList(code federation.Region, mishaps bool) {
 		b.put(code, instruct)
 	}
 	// Guangzhou's successor would see both sides of a batch, and the checker expects one entry for each payment.
-	if instruct != nil && code != guangzhou && (b.rng.IntN(6) < len(list.Payments) || b.seen["batch"] == 0) {
+	if list.Number != "" && code != guangzhou && (b.rng.IntN(6) < len(list.Payments) || b.seen["batch"] == 0) {
 		b.payBatch(code, list)
 		return
 	}
@@ -264,6 +264,24 @@ func (b *simBank) matchStatement(code, owner federation.Region) {
 		b.match(code, s, "kept", keep...)
 	}
 	maps.Copy(b.matched[code], serials)
+	if len(s.Entries) > 0 && today%2 == 0 {
+		b.downloadAgain(code, s)
+	}
+}
+
+// downloadAgain offers a matched statement without its serial numbers. Each row with a reference must be known.
+func (b *simBank) downloadAgain(code federation.Region, s *bankfile.Statement) {
+	for i := range s.Entries {
+		s.Entries[i].Serial = fmt.Sprintf("%sT/%d.00", s.Entries[i].Day, i)
+	}
+	command, err := b.Regions[code].Exchange.Clearer().Bank().PlanMatch(b.t.Context(), s)
+	b.must(err)
+	b.note("second download", "", "at %s: %d known rows", code, command.Known)
+	for _, e := range command.Entries {
+		if e.Version == 0 && e.Remark != "" {
+			b.events.reportFailure("R-42 a second download has a new entry at %s: %+v", code, e)
+		}
+	}
 }
 
 // describeRow returns a payment as the statement of one of its two accounts shows it.

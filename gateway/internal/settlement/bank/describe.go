@@ -133,25 +133,36 @@ func (b *Book) lacksMark(t *ledger.OwnTransfer) bool {
 
 // returnable is a payment that an entry can return.
 type returnable struct {
+	of     *ledger.OwnTransfer
 	id     string // of its order, or the reference at the payee
 	paid   money.Amount
 	listed bool // its order was recorded first, so a match has kept the credits that precede it
-}
-
-func (r returnable) measureDistance(e *ledger.BankEntry) money.Amount {
-	return max(r.paid-e.SumOpen(), e.SumOpen()-r.paid)
 }
 
 func (b *Book) listReturnable(t *ledger.OwnTransfer, e *ledger.BankEntry) []returnable {
 	var all []returnable
 	for n := range len(t.Book.Orders) + 1 {
 		if paid := b.sumReturnable(t, n, e); paid > 0 && t.Incoming {
-			all = append(all, returnable{t.Reference, paid, false})
+			all = append(all, returnable{t, t.Reference, paid, false})
 		} else if paid > 0 {
-			all = append(all, returnable{NameOrder(t.Reference, n), paid, t.Book.Orders[n-1].List != ""})
+			all = append(all, returnable{t, NameOrder(t.Reference, n), paid, t.Book.Orders[n-1].List != ""})
 		}
 	}
 	return all
+}
+
+// rankReturnable lists the payments that an entry can return: those of the transfer that it names, and then the most
+// similar amounts.
+func (b *Book) rankReturnable(e *ledger.BankEntry, transfers []*ledger.OwnTransfer) []returnable {
+	var all []returnable
+	for _, t := range transfers {
+		all = append(all, b.listReturnable(t, e)...)
+	}
+	distance := func(r returnable) money.Amount { return max(r.paid-e.SumOpen(), e.SumOpen()-r.paid) }
+	slices.SortStableFunc(all, func(x, y returnable) int { return cmp.Compare(distance(x), distance(y)) })
+	others := slices.DeleteFunc(slices.Clone(all), func(r returnable) bool { return r.of.Reference == e.Remark })
+	named := slices.DeleteFunc(all, func(r returnable) bool { return r.of.Reference != e.Remark })
+	return append(named, others...)
 }
 
 // DescribeEntries adds the open entries with what they can return, and the other business since the start of a month.
@@ -162,24 +173,13 @@ func (b *Book) DescribeEntries(month date.Date, out *admin.Clearing) {
 	})
 	out.Returnable = map[string][]admin.BankShare{}
 	for _, e := range b.open[:min(len(b.open), UnidentifiedMax)] {
-		open := describeEntry(e.Share("", e.SumOpen()))
-		open.Explanation, open.Advice = b.explainEntry(e), b.advise(e, recent)
-		out.Unidentified = append(out.Unidentified, open)
-		var named, others []returnable
-		if t := b.transfers[e.Remark]; t != nil {
-			named = b.listReturnable(t, e)
-		}
-		for _, t := range recent {
-			if t.Reference != e.Remark {
-				others = append(others, b.listReturnable(t, e)...)
-			}
-		}
-		slices.SortStableFunc(others, func(x, y returnable) int {
-			return cmp.Compare(x.measureDistance(e), y.measureDistance(e))
-		})
-		for _, r := range slices.Concat(named, others)[:min(len(named)+len(others), choicesMax)] {
+		paid := b.rankReturnable(e, recent)
+		for _, r := range paid[:min(len(paid), choicesMax)] {
 			out.Returnable[e.ID] = append(out.Returnable[e.ID], admin.BankShare{ID: r.id, Amount: r.paid.String()})
 		}
+		open := describeEntry(e.Share("", e.SumOpen()))
+		open.Explanation, open.Advice = b.explainEntry(e), b.advise(e, recent, paid)
+		out.Unidentified = append(out.Unidentified, open)
 	}
 	other := b.listEntries(func(e *ledger.BankEntry) bool { return e.Void && e.Why != WhyReturned && e.Day >= month })
 	for _, e := range other[max(len(other)-UnidentifiedMax, 0):] {

@@ -99,22 +99,6 @@ func (b *Book) explainEntry(e *ledger.BankEntry) []admin.Words {
 	return all
 }
 
-// findReturned returns the payment that an entry most likely returns, and its transfer, which is nil if there is none.
-func (b *Book) findReturned(e *ledger.BankEntry, transfers []*ledger.OwnTransfer) (*ledger.OwnTransfer, returnable) {
-	var found *ledger.OwnTransfer
-	var best returnable
-	isLabeled := lookUpLabel(e.Label).suggests == admin.AsReturn && e.Remark == ""
-	for _, t := range transfers {
-		for _, p := range b.listReturnable(t, e) {
-			isCloser := found == nil || p.measureDistance(e) < best.measureDistance(e)
-			if isCloser && (isLabeled || b.mayReturn(e, t)) {
-				found, best = t, p
-			}
-		}
-	}
-	return found, best
-}
-
 // namePaid says what an entry may pay: the transfers that it names, a list or a transfer with its amount, or else the
 // placeholder TARGET. It is empty if nothing with the entry's direction is unsettled.
 func (b *Book) namePaid(e *ledger.BankEntry, transfers []*ledger.OwnTransfer) string {
@@ -142,28 +126,32 @@ func (b *Book) namePaid(e *ledger.BankEntry, transfers []*ledger.OwnTransfer) st
 	return cmp.Or(strings.Join(named, ","), strings.Join(fitting, ""), placeholder)
 }
 
-func (b *Book) adviseReturn(e *ledger.BankEntry, t *ledger.OwnTransfer, p returnable) admin.BankAdvice {
+func (b *Book) adviseReturn(e *ledger.BankEntry, p returnable) admin.BankAdvice {
 	then := bilingual.Format("The next payment list orders the amount again.", "下一份付款清单将再次列入该金额。")
-	if t.Incoming {
+	if p.of.Incoming {
 		then = bilingual.Format("The other region then owes the amount again, unless it was an excess.",
 			"除多付的部分外，对方须再次支付该金额。")
-	} else if b.MayHaveCopy(t) {
+	} else if b.MayHaveCopy(p.of) {
 		then = bilingual.Format("It is ordered again only after you also confirm that no copy of the list was paid.",
 			"还须确认清单的副本未付，该金额才会再次列入清单。")
 	}
 	advice := admin.BankAdvice{As: admin.AsReturn, Of: p.id, Effect: say(
 		"Choose this if the payment %s of ¥%s has come back. %s", "如 %s 的 ¥%s 付款被退回，请选此项。%s", p.id, p.paid, then)}
-	if p.paid > e.SumOpen() && !t.Incoming {
+	if p.paid > e.SumOpen() && e.Incoming {
 		advice.Of += ":FEE"
 	}
 	return advice
 }
 
-// advise lists the possible decisions about an open entry, the likeliest first.
-func (b *Book) advise(e *ledger.BankEntry, transfers []*ledger.OwnTransfer) []admin.BankAdvice {
+// advise lists the possible decisions about an open entry, the likeliest first. paid has what the entry can return.
+func (b *Book) advise(e *ledger.BankEntry, transfers []*ledger.OwnTransfer, paid []returnable) []admin.BankAdvice {
 	var all []admin.BankAdvice
-	if t, p := b.findReturned(e, transfers); t != nil {
-		all = append(all, b.adviseReturn(e, t, p))
+	suggested := lookUpLabel(e.Label).suggests
+	for _, p := range paid {
+		if suggested == admin.AsReturn && e.Remark == "" || b.mayReturn(e, p.of) {
+			all = append(all, b.adviseReturn(e, p))
+			break
+		}
 	}
 	if of := b.namePaid(e, transfers); of != "" {
 		all = append(all, admin.BankAdvice{As: admin.AsPayment, Of: of, Effect: say(
@@ -174,7 +162,6 @@ func (b *Book) advise(e *ledger.BankEntry, transfers []*ledger.OwnTransfer) []ad
 	other := admin.BankAdvice{As: admin.AsOther, Effect: say(
 		"Choose this for funding, a fee, other business, or a row that was matched before. No transfer changes.",
 		"如为财政拨款、手续费、其他业务或已匹配过的同一笔流水，请选此项。各笔划款均不受影响。")}
-	suggested := lookUpLabel(e.Label).suggests
 	if suggested == admin.AsOther || suggested == "" && e.Why == WhyAccount && e.Account != "" || e.Why == WhyRest {
 		return append([]admin.BankAdvice{other}, all...)
 	}

@@ -6,7 +6,7 @@ import { drawCommand, drawField, drawForm, drawLongTable, drawNote, drawProgress
 import { hasManyPeers } from "../peers.js";
 import { readAddress, state, writeAddress } from "../state.js";
 import { formatMoney, formatTime, nameRegion, readClock, t } from "../words.js";
-import { drawCell, listSums, nameSums, tabulateBank, tabulateDisputes } from "./moneybank.js";
+import { drawCell, explainEntry, listSums, nameSums, tabulateBank, tabulateDisputes } from "./moneybank.js";
 import { drawMonth } from "./moneymonth.js";
 
 const loadEvery = 30e3;
@@ -16,7 +16,7 @@ const attendedFor = 120e3; // each call counts as a use of the session, so a pag
 const answer = new Answer();
 let loaded = 0;
 
-/** @typedef {string | { yuan: string | undefined } | { level: string, text: string } | { id: string } | { control: HTMLElement } | { lines: string[] }} Cell */
+/** @typedef {string | { yuan: string | undefined } | { level: string, text: string } | { id: string } | { control: HTMLElement } | { entry: api.BankEntry }} Cell */
 /**
  * A table is in the fold, unless it is urgent or has a red cell.
  * @typedef {{ title: string, header: string[], rows: Cell[][], urgent?: boolean, below?: import("../dom.js").Child }} Table
@@ -268,7 +268,7 @@ function exportCell(cell) {
   if (typeof cell === "string") return cell;
   if ("control" in cell) return "";
   if ("id" in cell) return cell.id;
-  if ("lines" in cell) return cell.lines.join(" ");
+  if ("entry" in cell) return explainEntry(cell.entry);
   if ("text" in cell) return cell.text;
   return cell.yuan?.startsWith("-") ? Number(cell.yuan) : cell.yuan;
 }

@@ -13,7 +13,7 @@ import { drawChoice, drawChoices, drawSubmission, nameDecision } from "./moneyde
 export function drawCell(cell) {
   if (typeof cell === "string") return cell;
   if ("control" in cell) return cell.control;
-  if ("lines" in cell) return cell.lines.map((line) => h("p", {}, line));
+  if ("entry" in cell) return drawExplanation(cell.entry);
   if ("id" in cell) return h("span.id", {}, cell.id);
   return "yuan" in cell
     ? h("span.time", {}, formatMoney(cell.yuan))
@@ -201,10 +201,13 @@ function tabulateOrders(own) {
   };
 }
 
+/** A node of an older release sends only the reason's code. @param {api.BankEntry} e */
+export const explainEntry = (e) => e.explanation?.map(say).join(t("", " ")) ?? e.why ?? "";
+
 /** @param {api.BankEntry} e */
-function explainEntry(e) {
-  const advice = (e.advice ?? []).map((a) => nameDecision(a.as, e) + t("：", ": ") + say(a.effect));
-  return { lines: [(e.explanation ?? []).map(say).join(t("", " ")) || (e.why ?? ""), ...advice] };
+function drawExplanation(e) {
+  const advice = e.advice?.map((a) => h("p", {}, h("b", {}, nameDecision(a.as, e), t("：", ": ")), say(a.effect)));
+  return h("div.stack", {}, h("p", {}, explainEntry(e)), advice);
 }
 
 /** @type {(c: api.Clearing) => Table[]} */
@@ -218,7 +221,7 @@ export function tabulateBank(c) {
     rows: entries.map((e) => [
       { id: e.serial },
       { yuan: (e.incoming ? "" : "-") + e.amount },
-      explainEntry(e),
+      { entry: e },
       { control: drawChoices(e, c, own) },
     ]),
     urgent: true,

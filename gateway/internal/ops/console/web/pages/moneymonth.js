@@ -141,10 +141,14 @@ function uploadStatement(values) {
   const file = findInput()?.files?.[0];
   if (!file || explainWait(match)) return;
   awaitMatch(
-    readFile(file).then((content) => {
+    readFile(file).then(async (content) => {
       statement = content;
       keep = values.keep?.match(/\d+/g)?.map(Number);
-      return sendStatement(localStorage.getItem(mappingKey) ?? "");
+      const saved = localStorage.getItem(mappingKey) ?? "";
+      const first = await sendStatement(saved);
+      if (!saved || !first.refused || first.refused.question) return first;
+      statement = content; // the saved answers may belong to another format
+      return sendStatement("");
     }),
   );
 }
