@@ -209,7 +209,7 @@ func TestUploadedStatementNeedsTwo(t *testing.T) {
 		"甲类: debit\n    乙类: skip", 1)
 	home.want(staff["li"], http.MethodPost, path, upload(file, asked.Question.Answers[at].Mapping), http.StatusOK)
 	id, digest := home.propose(staff["li"], path, upload(file, asked.Question.Answers[at].Mapping, 2))
-	if act := get("wang", "acts/"+id); !strings.Contains(act, "file_sm3") || !strings.Contains(act, "no complete reference") ||
+	if act := get("wang", "acts/"+id); !strings.Contains(act, "file_sm3") || !strings.Contains(act, "stays open") ||
 		!strings.Contains(act, `rows_left_out\":1`) || !strings.Contains(act, "未处理的行: 4") ||
 		strings.Contains(get("li", "clearing"), "=B1") {
 		t.Errorf("before the approval: %s", act)

@@ -11,22 +11,21 @@ import (
 	"gongji/internal/bilingual"
 )
 
-// sayIndented returns a text as lines. A serial number or an account in it cannot control the terminal.
-func sayIndented(v cli.Voice, indent, en, zh string) string {
-	var text strings.Builder
-	for _, line := range v.SayLines(en, zh) {
-		text.WriteString(indent + cli.DropControls(line) + "\n")
+// sayIndented returns texts as lines. A serial number or an account in them cannot control the terminal.
+func sayIndented(v cli.Voice, indent string, texts ...bilingual.Text) string {
+	var out strings.Builder
+	for _, t := range texts {
+		for _, line := range v.SayLines(t.EN, t.ZH) {
+			out.WriteString(indent + cli.DropControls(line) + "\n")
+		}
 	}
-	return text.String()
+	return out.String()
 }
 
 func formatStatement(v cli.Voice, s *admin.Clearing, all bool) string {
 	head := v.Sprintf("%s  %s  清算批次 rounds: %d\n", s.Region, s.Month, len(s.Rounds))
 	next := bilingual.Format("Next step: %s", "下一步：%s", clearing.FindNextStep(s))
-	for _, line := range append(clearing.DescribeTotals(s), next) {
-		head += sayIndented(v, "", line.EN, line.ZH)
-	}
-	parts := []string{head}
+	parts := []string{head + sayIndented(v, "", append(clearing.DescribeTotals(s), next)...)}
 	if s.WaitsFor != "" {
 		parts = append(parts, v.Text("等待发起方决定 / a round is waiting for its organizer: ")+s.WaitsFor+"\n")
 	}
@@ -38,21 +37,24 @@ func formatStatement(v cli.Voice, s *admin.Clearing, all bool) string {
 		parts = append(parts, v.NameTable(page.Name)+"\n"+cli.FormatTable(page.Rows))
 	}
 	if !all {
-		parts = append(parts, sayIndented(v, "", "Add --all for positions, orders, bank entries and balances.",
-			"加 --all 可查看头寸、付款指令、银行流水和往来余额。"))
+		parts = append(parts, sayIndented(v, "", bilingual.Text{
+			EN: "Add --all for positions, orders, bank entries and balances.", ZH: "加 --all 可查看头寸、付款指令、银行流水和往来余额。",
+		}))
 	}
 	return strings.Join(parts, "\n")
 }
 
 func formatOpenEntry(v cli.Voice, e *admin.BankEntry) string {
 	head := bilingual.Format("Open entry %s, ¥%s, serial number %s", "待处理流水 %s，¥%s，银行流水号 %s", e.ID, e.Amount, e.Serial)
-	lines := []string{sayIndented(v, "", head.EN, head.ZH)}
+	lines := []string{sayIndented(v, "", head)}
 	for _, w := range e.Explanation {
-		lines = append(lines, sayIndented(v, "  ", w.EN, w.ZH))
+		lines = append(lines, sayIndented(v, "  ", bilingual.Text{EN: w.EN, ZH: w.ZH}))
 	}
 	for _, a := range e.Advice {
 		decision := strings.TrimSuffix(e.ID+"="+a.As+":"+a.Of, ":")
-		lines = append(lines, "  - gateway clearing assign "+decision+"\n", sayIndented(v, "    ", a.Effect.EN, a.Effect.ZH))
+		command := bilingual.Format("Run gateway clearing assign %s", "执行 gateway clearing assign %s", decision)
+		lines = append(lines, sayIndented(v, "  - ", command))
+		lines = append(lines, sayIndented(v, "    ", bilingual.Text{EN: a.Effect.EN, ZH: a.Effect.ZH}))
 	}
 	return strings.Join(lines, "")
 }

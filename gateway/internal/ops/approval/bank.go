@@ -242,8 +242,8 @@ func adviseKeep(book *bank.Book, c *ledger.BookBank) []admin.Words {
 	if c.Other == 0 || !slices.ContainsFunc(book.Transfers, book.AwaitsEntry) {
 		return nil
 	}
-	return []admin.Words{say("A transfer still lacks its bank entry. If a skipped row has paid it, as a batch or together "+
-		"with a fee, match the file again with --keep ROW, or enter the row's number on the Money page.",
+	return []admin.Words{say("A transfer still lacks its bank entry. If a skipped row has paid it, as a batch or "+
+		"together with a fee, match the file again with --keep ROW, or enter the row's number on the Money page.",
 		"仍有划款未见银行流水。如某个被跳过的行已支付该划款（如批量付款，或连同手续费一并扣款），请加 --keep 行号 重新匹配，或在“资金”页面填写该行号。")}
 }
 

@@ -48,8 +48,8 @@ func (b *Book) isInDoubt(t *ledger.OwnTransfer) bool {
 	return !t.Incoming && (t.Book.Doubt || t.Book.Cleared != b.nameGap(t) || b.in.History.InRecovery())
 }
 
-// MayHaveCopy reports whether one of a transfer's orders has been on a copy. That cannot be ruled out for a list that is
-// older than the records of copies, or than a restore.
+// MayHaveCopy reports whether one of a transfer's orders has been on a copy. That cannot be ruled out for a list that
+// is older than the records of copies, or than a restore.
 func (b *Book) MayHaveCopy(t *ledger.OwnTransfer) bool {
 	return slices.ContainsFunc(t.Book.Orders, func(o ledger.BankOrder) bool {
 		return o.List != "" && (o.Prints != 1 || o.At.Before(b.in.History.Began))

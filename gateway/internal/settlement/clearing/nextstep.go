@@ -11,105 +11,120 @@ import (
 	"gongji/internal/bilingual"
 )
 
-// FindNextStep says what the finance office should do next about a statement.
-func FindNextStep(s *admin.Clearing) bilingual.Text {
-	_, text := findStep(s)
-	return text
+// step is something that the finance office can have to do. The console has its own words for each name.
+type step struct {
+	name    string
+	applies func(*admin.Clearing) bool
+	en, zh  string
 }
 
-// findStep also returns the step's name, for which the console has its own words.
-func findStep(s *admin.Clearing) (string, bilingual.Text) {
-	own := listOwnTransfers(s)
-	has := func(test func(x admin.ClearingTransfer) bool) bool { return slices.ContainsFunc(own, test) }
-	for _, step := range []struct {
-		name    string
-		applies bool
-		en, zh  string
-	}{
-		{
-			"dispute",
-			slices.ContainsFunc(s.Disputes, func(d admin.ClearingDispute) bool { return d.Open }),
-			"Save the proofs of the dispute with gateway clearing export, and contact the federation authority.",
-			"请用 gateway clearing export 保存争议的证据，并联系联盟办公室。",
+// steps has the most urgent first.
+var steps = []step{
+	{
+		"dispute",
+		func(s *admin.Clearing) bool {
+			return slices.ContainsFunc(s.Disputes, func(d admin.ClearingDispute) bool { return d.Open })
 		},
-		{
-			"overordered",
-			has(func(x admin.ClearingTransfer) bool { return x.Issue == ledger.IssueOverordered }),
-			"A transfer's orders exceed its amount. Stop the unpaid one at the bank, and cancel it with " +
-				"gateway clearing assign.",
-			"有划款的指令超过其金额。请通知银行停止执行未付的指令，再用 gateway clearing assign 将其取消。",
+		"Save the proofs of the dispute with gateway clearing export, and contact the federation authority.",
+		"请用 gateway clearing export 保存争议的证据，并联系联盟办公室。",
+	},
+	{
+		"overordered",
+		hasTransfer(func(x admin.ClearingTransfer) bool { return x.Issue == ledger.IssueOverordered }),
+		"A transfer's orders exceed its amount. Stop the unpaid one at the bank, and cancel it with " +
+			"gateway clearing assign.",
+		"有划款的指令超过其金额。请通知银行停止执行未付的指令，再用 gateway clearing assign 将其取消。",
+	},
+	{
+		"instruct",
+		hasTransfer(func(x admin.ClearingTransfer) bool { return x.Listable != "" }),
+		"Run gateway clearing instruct --out FILE, and pay the list.",
+		"请执行 gateway clearing instruct --out FILE，并按清单付款。",
+	},
+	{
+		"decide",
+		func(s *admin.Clearing) bool {
+			return len(s.Unidentified) > 0
 		},
-		{
-			"instruct",
-			has(func(x admin.ClearingTransfer) bool { return x.Listable != "" }),
-			"Run gateway clearing instruct --out FILE, and pay the list.",
-			"请执行 gateway clearing instruct --out FILE，并按清单付款。",
+		"Ask the bank what each open entry is. Record that with gateway clearing assign, or on the Money page.",
+		"请向银行核实每笔待处理流水，然后用 gateway clearing assign 或在“资金”页面登记其性质。",
+	},
+	{
+		"copied",
+		hasTransfer(func(x admin.ClearingTransfer) bool { return x.PossiblyPaid && x.Copied }),
+		"A copy of the list may have been paid. Run gateway clearing match FILE with a current bank statement. If the " +
+			"bank has neither paid nor received a copy, confirm that: cancel the assumed order with gateway clearing assign.",
+		"清单的副本可能已经支付。请用最新的银行对账单执行 gateway clearing match FILE。如银行既未支付也未收到副本，" +
+			"请用 gateway clearing assign 取消推定指令，以确认副本未付。",
+	},
+	{
+		"possibly_paid",
+		hasTransfer(func(x admin.ClearingTransfer) bool { return x.PossiblyPaid }),
+		"Some transfers may already have been paid. Run gateway clearing match FILE with a current bank statement. If " +
+			"the bank has no other debit and no pending order for one, cancel its assumed order with gateway clearing assign.",
+		"部分划款可能已经支付。请用最新的银行对账单执行 gateway clearing match FILE。如银行确认某笔划款没有其他扣款，" +
+			"也没有待执行的指令，请用 gateway clearing assign 取消其推定指令。",
+	},
+	{
+		"differs",
+		hasTransfer(needsInquiry),
+		"A transfer's entries differ from its amount. Ask the bank, and have any excess returned. Then run " +
+			"gateway clearing match FILE.",
+		"有划款的流水与其金额不符。请向银行核实，多付的款项须退回，然后执行 gateway clearing match FILE。",
+	},
+	{
+		"held",
+		hasTransfer(isHeldBack), "Run gateway clearing instruct --out FILE. It says why a transfer cannot be paid yet.",
+		"请执行 gateway clearing instruct --out FILE，查看划款暂不能支付的原因。",
+	},
+	{
+		"match",
+		hasTransfer(lacksEntry),
+		"When the bank has moved the money, run gateway clearing match FILE with its statement. If that skips the " +
+			"payment's row, add --keep ROW.",
+		"银行划款后，请用其对账单执行 gateway clearing match FILE。如该笔款项所在的行被跳过，请加 --keep 行号。",
+	},
+	{
+		"do_not_pay",
+		func(s *admin.Clearing) bool {
+			return slices.ContainsFunc(s.DoNotPay, func(r admin.ClearingRound) bool { return r.Why != ledger.RoundRejected })
 		},
-		{
-			"decide",
-			len(s.Unidentified) > 0,
-			"Ask the bank what each open entry is. Record that with gateway clearing assign, or on the Money page.",
-			"请向银行核实每笔待处理流水，然后用 gateway clearing assign 或在“资金”页面登记其性质。",
+		"Pay nothing that is listed under do not pay. Run gateway clearing run, and see docs/operations/clearing.md.",
+		"“不得付款”所列款项请勿支付。请执行 gateway clearing run，并查阅 docs/operations/clearing.zh-CN.md。",
+	},
+	{
+		"wait_for_payee",
+		hasTransfer(func(x admin.ClearingTransfer) bool { return x.State == admin.TransferPaid }),
+		"Wait for the payee to confirm the transfer. If it does not, ask the payee and the bank where the money is.",
+		"请等待收款方确认到账。如迟迟未确认，请向收款方和银行查询款项去向。",
+	},
+	{
+		"wait_for_clearing",
+		func(s *admin.Clearing) bool {
+			return len(s.Rounds)+len(s.ClearedLater) == 0
 		},
-		{
-			"copied",
-			has(func(x admin.ClearingTransfer) bool { return x.PossiblyPaid && x.Copied }),
-			"A copy of the list may have been paid. Run gateway clearing match FILE with a current bank statement. If the " +
-				"bank has neither paid nor received a copy, confirm that: cancel the assumed order with gateway clearing assign.",
-			"清单的副本可能已经支付。请用最新的银行对账单执行 gateway clearing match FILE。如银行既未支付也未收到副本，" +
-				"请用 gateway clearing assign 取消推定指令，以确认副本未付。",
-		},
-		{
-			"possibly_paid",
-			has(func(x admin.ClearingTransfer) bool { return x.PossiblyPaid }),
-			"Some transfers may already have been paid. Run gateway clearing match FILE with a current bank statement. If " +
-				"the bank has no other debit and no pending order for one, cancel its assumed order with gateway clearing assign.",
-			"部分划款可能已经支付。请用最新的银行对账单执行 gateway clearing match FILE。如银行确认某笔划款没有其他扣款，" +
-				"也没有待执行的指令，请用 gateway clearing assign 取消其推定指令。",
-		},
-		{
-			"differs",
-			has(needsInquiry),
-			"A transfer's entries differ from its amount. Ask the bank, and have any excess returned. Then run " +
-				"gateway clearing match FILE.",
-			"有划款的流水与其金额不符。请向银行核实，多付的款项须退回，然后执行 gateway clearing match FILE。",
-		},
-		{
-			"held",
-			has(isHeldBack), "Run gateway clearing instruct --out FILE. It says why a transfer cannot be paid yet.",
-			"请执行 gateway clearing instruct --out FILE，查看划款暂不能支付的原因。",
-		},
-		{
-			"match",
-			has(lacksEntry),
-			"When the bank has moved the money, run gateway clearing match FILE with its statement. If that skips the " +
-				"payment's row, add --keep ROW.",
-			"银行划款后，请用其对账单执行 gateway clearing match FILE。如该笔款项所在的行被跳过，请加 --keep 行号。",
-		},
-		{
-			"do_not_pay",
-			slices.ContainsFunc(s.DoNotPay, func(r admin.ClearingRound) bool { return r.Why != ledger.RoundRejected }),
-			"Pay nothing that is listed under do not pay. Run gateway clearing run, and see docs/operations/clearing.md.",
-			"“不得付款”所列款项请勿支付。请执行 gateway clearing run，并查阅 docs/operations/clearing.zh-CN.md。",
-		},
-		{
-			"wait_for_payee",
-			has(func(x admin.ClearingTransfer) bool { return x.State == admin.TransferPaid }),
-			"Wait for the payee to confirm the transfer. If it does not, ask the payee and the bank where the money is.",
-			"请等待收款方确认到账。如迟迟未确认，请向收款方和银行查询款项去向。",
-		},
-		{
-			"wait_for_clearing",
-			len(s.Rounds)+len(s.ClearedLater) == 0,
-			"This month has no settlement or round. If it has closed days, wait for the monthly clearing.",
-			"该月尚无结算单或清算批次。如有已关账的业务日，请等待月度清算。",
-		},
-	} {
-		if step.applies {
-			return step.name, bilingual.Text{EN: step.en, ZH: step.zh}
+		"This month has no settlement or round. If it has closed days, wait for the monthly clearing.",
+		"该月尚无结算单或清算批次。如有已关账的业务日，请等待月度清算。",
+	},
+}
+
+func hasTransfer(test func(admin.ClearingTransfer) bool) func(*admin.Clearing) bool {
+	return func(s *admin.Clearing) bool { return slices.ContainsFunc(listOwnTransfers(s), test) }
+}
+
+func findStep(s *admin.Clearing) step {
+	for _, next := range steps {
+		if next.applies(s) {
+			return next
 		}
 	}
-	return "none", bilingual.Text{EN: "No transfer is open.", ZH: "没有未了结的划款。"}
+	return step{name: "none", en: "No transfer is open.", zh: "没有未了结的划款。"}
+}
+
+// FindNextStep says what the finance office should do next about a statement.
+func FindNextStep(s *admin.Clearing) bilingual.Text {
+	next := findStep(s)
+	return bilingual.Text{EN: next.en, ZH: next.zh}
 }
 
 // DescribeTotals says what this region owes and is owed for the statement's transfers, and how much of that has moved.

@@ -52,7 +52,7 @@ func (c *Clearer) MakeStatement(ctx context.Context, month date.Date, detail boo
 		slices.SortStableFunc(out.Rounds, func(a, b admin.ClearingRound) int { return a.At.Compare(b.At) })
 		book.DescribeEntries(month, out)
 		err = errors.Join(err, unread, c.addUncleared(v, out), s.addDisputes(), c.addIrregular(v, out))
-		out.NextStep, _ = findStep(out)
+		out.NextStep = findStep(out).name
 		return out, err
 	})
 }

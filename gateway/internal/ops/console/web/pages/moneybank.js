@@ -233,7 +233,7 @@ export function tabulateBank(c) {
   const describe = (e) => [
     {
       id:
-        [e.transfer ?? e.remark ?? "—", e.label].join(" ").trim() +
+        ([e.transfer ?? e.remark, e.label].join(" ").trim() || "—") +
         (e.fee ? t(`，手续费 ¥${e.fee}`, `, fee ¥${e.fee}`) : ""),
     },
     e.why === "returned" ? t("已退回", "Returned") : offerReversal(e.id, effect),
