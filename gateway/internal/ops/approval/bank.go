@@ -36,7 +36,7 @@ func describeEntry(e *ledger.BankEntry) admin.Words {
 		end = say("WARNING: it stays open. Export the statement with the counterparty's account",
 			"注意：列为待处理。请导出带有对方账号的对账单")
 	case e.Transfer == "":
-		end = say("WARNING: it stays open, because %s", "注意：列为待处理，因为%s", bank.ExplainWhy(e))
+		end = say("WARNING: it stays open, because %s", "注意：列为待处理，因为%s", bank.ExplainWhy(e.Why))
 	}
 	return say("%s: %s", "%s：%s", describeRow(e), end)
 }

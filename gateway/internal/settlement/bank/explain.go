@@ -60,8 +60,8 @@ var causes = map[string]bilingual.Text{
 }
 
 // ExplainWhy says why an entry is open, as a clause.
-func ExplainWhy(e *ledger.BankEntry) bilingual.Text {
-	return cmp.Or(causes[e.Why], bilingual.Text{EN: "it fits no transfer", ZH: "与各笔划款均不相符"})
+func ExplainWhy(why string) bilingual.Text {
+	return cmp.Or(causes[why], bilingual.Text{EN: "it fits no transfer", ZH: "与各笔划款均不相符"})
 }
 
 func (b *Book) nameOtherSide(e *ledger.BankEntry) bilingual.Text {
@@ -90,7 +90,7 @@ func (b *Book) explainEntry(e *ledger.BankEntry) []admin.Words {
 	if e.Remark != "" {
 		all = append(all, say("It quotes %s.", "附言含参考码 %s。", e.Remark))
 	}
-	all = append(all, say("¥%s was not counted, because %s.", "¥%s 未计入，因为%s。", e.SumOpen(), ExplainWhy(e)))
+	all = append(all, say("¥%s was not counted, because %s.", "¥%s 未计入，因为%s。", e.SumOpen(), ExplainWhy(e.Why)))
 	if twin := b.FindTwin(e); twin != nil {
 		all = append(all, say("The entry with the serial number %s has the same day, amount and reference. Ask the bank "+
 			"whether both are one row from two downloads.",

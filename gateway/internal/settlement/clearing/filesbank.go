@@ -16,11 +16,8 @@ import (
 
 var bankWords = map[string]string{
 	ledger.IssuePartial: "未付足", ledger.IssueDouble: "多付", ledger.IssueReturned: "已退回",
-	bank.WhyNoReference: "无参考码", bank.WhyUnknown: "参考码不明", bank.WhyAccount: "对方账号不符", bank.WhyDoNotPay: "不得付款",
-	bank.WhySerial: "流水号已使用", bank.WhyTooMany: "流水过多", bank.WhySeveral: "多个参考码", bank.WhyAmount: "金额不符",
-	bank.WhyOpposite: "方向相反", bank.WhyRepeated: "金额重复", bank.WhyRest: "剩余部分", bank.WhyReversed: "操作员已撤回",
-	bank.WhyEarly: "早于指令", ledger.IssueOverordered: "指令超额",
-	admin.OrderUnpaid: "未扣款", admin.OrderPaid: "已扣款", admin.OrderCanceled: "已取消",
+	ledger.IssueOverordered: "指令超额",
+	admin.OrderUnpaid:       "未扣款", admin.OrderPaid: "已扣款", admin.OrderCanceled: "已取消",
 }
 
 // listOwnTransfers lists this region's transfers of the month, and its open ones of other months.
@@ -92,7 +89,7 @@ func (t tables) addBank(s *admin.Clearing) {
 		t.addEntry(tableOther, &e, e.Remark)
 	}
 	for _, e := range s.Unidentified {
-		t.addEntry(tableUnidentified, &e, bankWords[e.Why]+" "+e.Why+" "+e.Remark)
+		t.addEntry(tableUnidentified, &e, bank.ExplainWhy(e.Why).ZH+" "+e.Why+" "+e.Remark)
 	}
 	for _, b := range s.Balances {
 		t.addRow(tableBalances, b.Peer, b.Opening, b.Settlements, b.Bank, b.Closing)
