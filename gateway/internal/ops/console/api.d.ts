@@ -51,6 +51,11 @@ declare namespace api {
     archived?: number;
     partial?: boolean;
   }
+  interface BankAdvice {
+    as: string;
+    of?: string;
+    effect: Words;
+  }
   interface BankDecision {
     id: string;
     as: string;
@@ -70,6 +75,9 @@ declare namespace api {
     void?: boolean;
     whole?: string;
     fee?: string;
+    label?: string;
+    explanation?: Words[];
+    advice?: BankAdvice[];
   }
   interface BankOrder {
     id: string;
@@ -80,6 +88,7 @@ declare namespace api {
     paid: string;
     state: string;
     assumed?: boolean;
+    copies?: number;
   }
   interface BankShare {
     id: string;
@@ -169,6 +178,7 @@ declare namespace api {
     unidentified?: BankEntry[];
     other_business?: BankEntry[];
     returnable?: Record<string, BankShare[]>;
+    next_step?: string;
   }
   interface ClearingBalance {
     peer: string;
@@ -277,6 +287,7 @@ declare namespace api {
     entries?: BankEntry[];
     orders?: BankOrder[];
     listable?: string;
+    copied?: boolean;
   }
   interface Contact {
     region: string;
