@@ -19,7 +19,7 @@ import (
 	"gongji/internal/bilingual"
 )
 
-type text = bilingual.Text
+func say(en, zh string) bilingual.Text { return bilingual.Text{EN: en, ZH: zh} }
 
 // Event is one row of the table.
 type Event struct {
@@ -38,10 +38,10 @@ type Group struct {
 	Events []Event
 }
 
-func row(name, en, zh string) Event { return Event{Name: name, Sentence: text{EN: en, ZH: zh}} }
+func row(name, en, zh string) Event { return Event{Name: name, Sentence: say(en, zh)} }
 
 func (e Event) note(en, zh string) Event {
-	e.Notes = text{EN: en, ZH: zh}
+	e.Notes = say(en, zh)
 	return e
 }
 

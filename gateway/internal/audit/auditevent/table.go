@@ -5,7 +5,7 @@ package auditevent
 // Groups is the table. It must not be modified.
 var Groups = []Group{
 	{
-		Name: "access", Title: text{EN: "Logins and operators", ZH: "登录与操作员"},
+		Name: "access", Title: say("Logins and operators", "登录与操作员"),
 		Events: []Event{
 			row("login", "{operator} logged in.", "{operator} 已登录。"),
 			row("logout", "{operator} logged out.", "{operator} 已退出。"),
@@ -26,8 +26,8 @@ var Groups = []Group{
 		},
 	},
 	{
-		Name: "reads", Title: text{EN: "Reads of personal data", ZH: "查阅个人数据"},
-		Intro: text{EN: "See [how operators look up payments](payments.md).", ZH: "参见[操作员如何查找支付](payments.zh-CN.md)。"},
+		Name: "reads", Title: say("Reads of personal data", "查阅个人数据"),
+		Intro: say("See [how operators look up payments](payments.md).", "参见[操作员如何查找支付](payments.zh-CN.md)。"),
 		Events: []Event{
 			row("payments_read", "{operator} searched payments for {object}.", "{operator} 按 {object} 查找了支付。"),
 			row("citizen_read", "{operator} viewed the citizen {object}.", "{operator} 查看了参保人 {object}。"),
@@ -43,11 +43,10 @@ var Groups = []Group{
 		},
 	},
 	{
-		Name: "platform_reads", Title: text{EN: "Reads by platforms and peers", ZH: "平台和其他统筹区的读取"},
-		Intro: text{
-			EN: "See [what these lines contain](operators.md#reads-by-platforms).",
-			ZH: "参见[这些记录的内容](operators.zh-CN.md#平台的读取)。",
-		},
+		Name: "platform_reads", Title: say("Reads by platforms and peers", "平台和其他统筹区的读取"),
+		Intro: say(
+			"See [what these lines contain](operators.md#reads-by-platforms).",
+			"参见[这些记录的内容](operators.zh-CN.md#平台的读取)。"),
 		Events: []Event{
 			row("platform_read", "Platform {platform} read personal data with {object}.",
 				"平台 {platform} 通过 {object} 读取了个人数据。"),
@@ -55,7 +54,7 @@ var Groups = []Group{
 		},
 	},
 	{
-		Name: "approvals", Title: text{EN: "Approvals", ZH: "复核"},
+		Name: "approvals", Title: say("Approvals", "复核"),
 		Events: []Event{
 			row("act_proposed", "{operator} requested approval for {object}.", "{operator} 提请复核 {object}。").watch(),
 			row("act_approved", "{operator} approved the request of {first} for {object}.",
@@ -68,16 +67,15 @@ var Groups = []Group{
 		},
 	},
 	{
-		Name: "payments", Title: text{EN: "Payments and accounts", ZH: "支付与账户"},
-		Intro: text{
-			EN: "See [operator actions on payments](payments.md#retry-release-or-pause), [money " +
-				"alarms](payments.md#money-alarms) and [life events](../rules.md#enter-moves-deaths-and-new-identity-numbers). " +
-				"Persons and account entries belong to " +
+		Name: "payments", Title: say("Payments and accounts", "支付与账户"),
+		Intro: say(
+			"See [operator actions on payments](payments.md#retry-release-or-pause), [money "+
+				"alarms](payments.md#money-alarms) and [life events](../rules.md#enter-moves-deaths-and-new-identity-numbers). "+
+				"Persons and account entries belong to "+
 				"the embedded account store.",
-			ZH: "参见[操作员对支付的操作](payments.zh-CN.md#重试解冻或暂停)、[资金告警](payments.zh-CN.md#资金告警)和" +
-				"[参保人员变动](../rules.zh-CN.md#登记转出死亡和证件号码变更)。" +
-				"参保人和账务指内置账本中的记录。",
-		},
+			"参见[操作员对支付的操作](payments.zh-CN.md#重试解冻或暂停)、[资金告警](payments.zh-CN.md#资金告警)和"+
+				"[参保人员变动](../rules.zh-CN.md#登记转出死亡和证件号码变更)。"+
+				"参保人和账务指内置账本中的记录。"),
 		Events: []Event{
 			row("paused", "{operator} paused new payments with region {object}.", "{operator} 暂停了统筹区 {object} 的新支付。"),
 			row("reopened", "{operator} reopened payments with region {object}.", "{operator} 恢复了统筹区 {object} 的支付。"),
@@ -118,11 +116,10 @@ var Groups = []Group{
 		},
 	},
 	{
-		Name: "clearing", Title: text{EN: "Reconciliation and clearing", ZH: "对账与清算"},
-		Intro: text{
-			EN: "See [business days](reconcile.md) and the [monthly clearing](clearing.md).",
-			ZH: "参见[业务日](reconcile.zh-CN.md)和[每月清算](clearing.zh-CN.md)。",
-		},
+		Name: "clearing", Title: say("Reconciliation and clearing", "对账与清算"),
+		Intro: say(
+			"See [business days](reconcile.md) and the [monthly clearing](clearing.md).",
+			"参见[业务日](reconcile.zh-CN.md)和[每月清算](clearing.zh-CN.md)。"),
 		Events: []Event{
 			row("day_closed", "The business day {day} was closed with region {peer}.", "与统筹区 {peer} 的 {day} 对账已完成。"),
 			row("movement_moved", "The movement {object} was moved to another business day.",
@@ -161,11 +158,10 @@ var Groups = []Group{
 		},
 	},
 	{
-		Name: "settings", Title: text{EN: "Rules and settings", ZH: "规则与设置"},
-		Intro: text{
-			EN: "See also the [table of institutions](../rules.md#import-the-complete-list).",
-			ZH: "另见[机构表](../rules.zh-CN.md#导入全量名单)。",
-		},
+		Name: "settings", Title: say("Rules and settings", "规则与设置"),
+		Intro: say(
+			"See also the [table of institutions](../rules.md#import-the-complete-list).",
+			"另见[机构表](../rules.zh-CN.md#导入全量名单)。"),
 		Events: []Event{
 			row("rules_set", "{operator} set the rules that apply from {object}.", "{operator} 设置了自 {object} 起生效的规则。"),
 			row("rules_withdrawn", "{operator} withdrew the rules that apply from {object}.",
@@ -197,8 +193,8 @@ var Groups = []Group{
 		},
 	},
 	{
-		Name: "security", Title: text{EN: "Keys and rejected requests", ZH: "密钥与被拒请求"},
-		Intro: text{EN: "The rotations are those of the keys at rest.", ZH: "此处的轮换指静态数据密钥的轮换。"},
+		Name: "security", Title: say("Keys and rejected requests", "密钥与被拒请求"),
+		Intro: say("The rotations are those of the keys at rest.", "此处的轮换指静态数据密钥的轮换。"),
 		Events: []Event{
 			row("platform_refused", "A request from a platform was rejected.", "一个平台的请求被拒绝。"),
 			row("front_refused", "A connection from a front proxy was rejected.", "一个前置机的连接被拒绝。"),
@@ -241,7 +237,7 @@ var Groups = []Group{
 		},
 	},
 	{
-		Name: "federation", Title: text{EN: "Peers and the directory", ZH: "对端与成员目录"},
+		Name: "federation", Title: say("Peers and the directory", "对端与成员目录"),
 		Events: []Event{
 			row("parcel_refused", "A parcel from region {peer} was rejected.", "来自统筹区 {peer} 的报文包被拒绝。"),
 			row("parcel_lost", "A parcel from region {peer} could not be processed.", "来自统筹区 {peer} 的报文包未能处理。"),
@@ -269,11 +265,10 @@ var Groups = []Group{
 		},
 	},
 	{
-		Name: "system", Title: text{EN: "Nodes, recovery and archives", ZH: "节点、恢复与归档"},
-		Intro: text{
-			EN: "See also the [recovery](recovery.md) after a restore.",
-			ZH: "另见还原后的[恢复处理](recovery.zh-CN.md)。",
-		},
+		Name: "system", Title: say("Nodes, recovery and archives", "节点、恢复与归档"),
+		Intro: say(
+			"See also the [recovery](recovery.md) after a restore.",
+			"另见还原后的[恢复处理](recovery.zh-CN.md)。"),
 		Events: []Event{
 			row("leadership_began", "Node {node} became the leader.", "节点 {node} 成为主节点。"),
 			row("recovery_begun", "{operator} began the recovery of generation {object}.",

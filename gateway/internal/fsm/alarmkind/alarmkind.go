@@ -18,7 +18,7 @@ package alarmkind
 
 import "gongji/internal/bilingual"
 
-type text = bilingual.Text
+func say(en, zh string) bilingual.Text { return bilingual.Text{EN: en, ZH: zh} }
 
 // Kind is one row of the table.
 type Kind struct {
@@ -50,29 +50,26 @@ const (
 
 // Groups is the table. It must not be modified.
 var Groups = []Group{
-	{Title: text{EN: "Payments and holds", ZH: "支付和冻结"}, Kinds: paymentKinds},
-	{Title: text{EN: "Refunds", ZH: "退费"}, Kinds: refundKinds},
+	{Title: say("Payments and holds", "支付和冻结"), Kinds: paymentKinds},
+	{Title: say("Refunds", "退费"), Kinds: refundKinds},
 	{
-		Title: text{EN: "Recovery after a restore", ZH: "还原后的恢复处理"}, Kinds: recoveryKinds,
-		Intro: text{
-			EN: "The [recovery guide](recovery.md#alarms) has the details of the alarms that a recovery raises.",
-			ZH: "恢复处理所产生告警的详细说明见[恢复处理的告警](recovery.zh-CN.md#告警)。",
-		},
+		Title: say("Recovery after a restore", "还原后的恢复处理"), Kinds: recoveryKinds,
+		Intro: say(
+			"The [recovery guide](recovery.md#alarms) has the details of the alarms that a recovery raises.",
+			"恢复处理所产生告警的详细说明见[恢复处理的告警](recovery.zh-CN.md#告警)。"),
 	},
 	{
-		Title: text{EN: "Reconciliation and clearing", ZH: "对账和清算"}, Kinds: clearingKinds,
-		Intro: text{
-			EN: "**Do not pay a clearing round that has an alarm whose name begins with `round_`.**",
-			ZH: "**清算批次有名称以 `round_` 开头的告警时，不要付款。**",
-		},
+		Title: say("Reconciliation and clearing", "对账和清算"), Kinds: clearingKinds,
+		Intro: say(
+			"**Do not pay a clearing round that has an alarm whose name begins with `round_`.**",
+			"**清算批次有名称以 `round_` 开头的告警时，不要付款。**"),
 	},
 	{
-		Title: text{EN: "Premiums", ZH: "保费"}, Kinds: premiumKinds,
-		Intro: text{
-			EN: "A *mandate* is a standing instruction to pay a person's premium.", ZH: "**代缴委托**是为某人缴纳保费的长期指令。",
-		},
+		Title: say("Premiums", "保费"), Kinds: premiumKinds,
+		Intro: say(
+			"A *mandate* is a standing instruction to pay a person's premium.", "**代缴委托**是为某人缴纳保费的长期指令。"),
 	},
-	{Title: text{EN: "Links, members and keys", ZH: "链路、成员和密钥"}, Kinds: stateKinds},
+	{Title: say("Links, members and keys", "链路、成员和密钥"), Kinds: stateKinds},
 }
 
 // All returns all rows, in the order of the manual.
@@ -105,10 +102,9 @@ func Find(name string) Kind {
 	}
 	return Kind{
 		Name: name, Money: true,
-		Cause: text{EN: "The gateway found a problem with money: " + name + ".", ZH: "网关发现资金异常：" + name + "。"},
-		Action: text{
-			EN: "Look up this kind of alarm in docs/reference/alarms.md, and check the money before you pay anything.",
-			ZH: "请在 docs/reference/alarms.zh-CN.md 中查阅该类告警，核实资金后再付款。",
-		},
+		Cause: say("The gateway found a problem with money: " + name + ".", "网关发现资金异常：" + name + "。"),
+		Action: say(
+			"Look up this kind of alarm in docs/reference/alarms.md, and check the money before you pay anything.",
+			"请在 docs/reference/alarms.zh-CN.md 中查阅该类告警，核实资金后再付款。"),
 	}
 }

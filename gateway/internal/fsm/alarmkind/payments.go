@@ -6,335 +6,293 @@ package alarmkind
 var paymentKinds = []Kind{
 	{
 		Name: "shortfall", Money: true, Command: showPayment,
-		Label: text{EN: "shortfall", ZH: "短款"},
-		ID:    text{EN: "payment", ZH: "支付"},
-		Cause: text{
-			EN: "The captured amount is less than the amount that the hospital confirmed.",
-			ZH: "短款：实际扣款少于医院确认的金额。",
-		},
-		Action: text{
-			EN: "Agree with the payer's region who bears the difference, then record that with gateway clearing settle.",
-			ZH: "与共济人参保地商定差额由谁承担，再用 gateway clearing settle 登记。",
-		},
-		Notes: text{EN: "The money of one leg (one payer's share) is missing.", ZH: "某个支付分项（一位共济人承担的部分）的资金没有到位。"},
+		Label: say("shortfall", "短款"),
+		ID:    say("payment", "支付"),
+		Cause: say(
+			"The captured amount is less than the amount that the hospital confirmed.",
+			"短款：实际扣款少于医院确认的金额。"),
+		Action: say(
+			"Agree with the payer's region who bears the difference, then record that with gateway clearing settle.",
+			"与共济人参保地商定差额由谁承担，再用 gateway clearing settle 登记。"),
+		Notes: say("The money of one leg (one payer's share) is missing.", "某个支付分项（一位共济人承担的部分）的资金没有到位。"),
 	},
 	{
 		Name: "shortfall_reversed", Money: true, Command: showPayment,
-		Label: text{EN: "reversed shortfall", ZH: "短款已冲正"},
-		ID:    text{EN: "payment", ZH: "支付"},
-		Cause: text{
-			EN: "A payment with a shortfall was reversed, so nobody owes that amount any more.",
-			ZH: "一笔有短款的支付已被冲正，该金额已无需支付。",
-		},
-		Action: text{
-			EN: "Have both regions write the shortfall off with gateway clearing settle. If it was already paid, return " +
+		Label: say("reversed shortfall", "短款已冲正"),
+		ID:    say("payment", "支付"),
+		Cause: say(
+			"A payment with a shortfall was reversed, so nobody owes that amount any more.",
+			"一笔有短款的支付已被冲正，该金额已无需支付。"),
+		Action: say(
+			"Have both regions write the shortfall off with gateway clearing settle. If it was already paid, return "+
 				"that money. Then resolve this alarm.",
-			ZH: "由双方统筹区用 gateway clearing settle 核销该短款；如已补付，请退回该款项。然后处理本告警。",
-		},
+			"由双方统筹区用 gateway clearing settle 核销该短款；如已补付，请退回该款项。然后处理本告警。"),
 	},
 	{
 		Name: "capture_failed", Money: true, Command: showPayment,
-		Label: text{EN: "capture failed", ZH: "扣款失败"},
-		ID:    text{EN: "hold", ZH: "冻结"},
-		Cause: text{
-			EN: "Money that was promised to the visit region could not be debited from the payer's account.",
-			ZH: "已向就医地承诺的款项未能从共济人账户扣除。",
-		},
-		Action: text{
-			EN: "Find out why the core system rejected the capture. Agree with the visit region who bears the " +
+		Label: say("capture failed", "扣款失败"),
+		ID:    say("hold", "冻结"),
+		Cause: say(
+			"Money that was promised to the visit region could not be debited from the payer's account.",
+			"已向就医地承诺的款项未能从共济人账户扣除。"),
+		Action: say(
+			"Find out why the core system rejected the capture. Agree with the visit region who bears the "+
 				"difference, then record that with gateway clearing settle.",
-			ZH: "查明核心系统拒绝扣款的原因，与就医地商定差额由谁承担，再用 gateway clearing settle 登记。",
-		},
-		Notes: text{
-			EN: "This happens if the core system does not support holds, or the account was closed. " +
-				"If you pay that region's " +
-				"claim, collect the money from the payer. See [when the money leaves the " +
+			"查明核心系统拒绝扣款的原因，与就医地商定差额由谁承担，再用 gateway clearing settle 登记。"),
+		Notes: say(
+			"This happens if the core system does not support holds, or the account was closed. "+
+				"If you pay that region's "+
+				"claim, collect the money from the payer. See [when the money leaves the "+
 				"account](../core-sql.md#when-the-money-leaves-the-account).",
-			ZH: "原因是核心系统不支持冻结，或账户已注销。向该统筹区支付其追索的款项后，再向共济人追回。" +
-				"参见[资金何时离开账户](../core-sql.zh-CN.md#资金何时离开账户)。",
-		},
+			"原因是核心系统不支持冻结，或账户已注销。向该统筹区支付其追索的款项后，再向共济人追回。"+
+				"参见[资金何时离开账户](../core-sql.zh-CN.md#资金何时离开账户)。"),
 	},
 	{
 		Name: "claim", Money: true, Command: showPayment,
-		Label: text{EN: "claim", ZH: "应收款待结清"},
-		ID:    text{EN: "hold or payment", ZH: "冻结或支付"},
-		Cause: text{
-			EN: "One region has a claim against another after a shortfall or a forced release.",
-			ZH: "因短款或强制解冻，一方统筹区对另一方有应收款。",
-		},
-		Action: text{
-			EN: "Agree with the other region whether the claim is paid or waived, then record that with gateway clearing " +
+		Label: say("claim", "应收款待结清"),
+		ID:    say("hold or payment", "冻结或支付"),
+		Cause: say(
+			"One region has a claim against another after a shortfall or a forced release.",
+			"因短款或强制解冻，一方统筹区对另一方有应收款。"),
+		Action: say(
+			"Agree with the other region whether the claim is paid or waived, then record that with gateway clearing "+
 				"settle.",
-			ZH: "与对方商定支付或放弃该款项，再用 gateway clearing settle 登记。",
-		},
+			"与对方商定支付或放弃该款项，再用 gateway clearing settle 登记。"),
 	},
 	{
 		Name: "core_won", Money: true, Command: showPayment,
-		Label: text{EN: "captured after cancellation", ZH: "取消后仍被扣款"},
-		ID:    text{EN: "hold, or payment in the visit region", ZH: "冻结；在就医地则为支付"},
-		Cause: text{
-			EN: "The core system debited the account although the payment was canceled or had expired.",
-			ZH: "支付已取消或已过期，但核心系统已扣款。",
-		},
-		Action: text{
-			EN: "Ask the hospital's platform in the visit region to refund the payment. If the money is settled in " +
+		Label: say("captured after cancellation", "取消后仍被扣款"),
+		ID:    say("hold, or payment in the visit region", "冻结；在就医地则为支付"),
+		Cause: say(
+			"The core system debited the account although the payment was canceled or had expired.",
+			"支付已取消或已过期，但核心系统已扣款。"),
+		Action: say(
+			"Ask the hospital's platform in the visit region to refund the payment. If the money is settled in "+
 				"another way, record that with gateway clearing settle.",
-			ZH: "由就医地的医院平台对该笔支付发起退费；如以其他方式结清，请用 gateway clearing settle 登记。",
-		},
+			"由就医地的医院平台对该笔支付发起退费；如以其他方式结清，请用 gateway clearing settle 登记。"),
 	},
 	{
 		Name: "hold_forgotten", Money: true,
-		Label: text{EN: "hold forgotten", ZH: "核心系统遗留冻结"},
-		ID:    text{EN: "hold", ZH: "冻结"},
-		Cause: text{
-			EN: "This hold is still open in the core system, but the gateway has no record of it or has already closed " +
+		Label: say("hold forgotten", "核心系统遗留冻结"),
+		ID:    say("hold", "冻结"),
+		Cause: say(
+			"This hold is still open in the core system, but the gateway has no record of it or has already closed "+
 				"it.",
-			ZH: "核心系统中该笔冻结仍未了结，但网关没有其记录或已将其结束。",
-		},
-		Action: text{
-			EN: "If the core system has lost data, run gateway core repair with the time of its backup. Otherwise, have " +
+			"核心系统中该笔冻结仍未了结，但网关没有其记录或已将其结束。"),
+		Action: say(
+			"If the core system has lost data, run gateway core repair with the time of its backup. Otherwise, have "+
 				"its administrator find out who placed the hold.",
-			ZH: "如果核心系统丢失了数据，请按其备份的时间执行 gateway core repair。否则，请其管理员查明该冻结的来源。",
-		},
-		Notes: text{
-			EN: "The repair ends every hold of its period that the gateway knows. For any other hold, ask the visit region " +
-				"whether the payment was confirmed, and have the account corrected. A reference that begins with `g-` is a " +
+			"如果核心系统丢失了数据，请按其备份的时间执行 gateway core repair。否则，请其管理员查明该冻结的来源。"),
+		Notes: say(
+			"The repair ends every hold of its period that the gateway knows. For any other hold, ask the visit region "+
+				"whether the payment was confirmed, and have the account corrected. A reference that begins with `g-` is a "+
 				"wallet's backing hold, whose money always belongs to the payer.",
-			ZH: "修复会了结该时段内网关有记录的全部冻结。对于其他冻结，请向就医地核实该笔支付是否已确认，再更正账户。" +
-				"以 `g-` 开头的流水号是钱包的额度冻结，其资金始终属于共济人。",
-		},
+			"修复会了结该时段内网关有记录的全部冻结。对于其他冻结，请向就医地核实该笔支付是否已确认，再更正账户。"+
+				"以 `g-` 开头的流水号是钱包的额度冻结，其资金始终属于共济人。"),
 	},
 	{
 		Name: "core_lacks", Money: true, Command: "gateway core repair --since TIME --reason TEXT",
-		Label: text{EN: "lost by the core system", ZH: "核心系统缺失"},
-		ID:    text{EN: "hold, or the payment of a premium", ZH: "冻结，或保费的支付"},
-		Cause: text{
-			EN: "The core system lacks a movement that it has confirmed, or contradicts the gateway's log. The payer's " +
+		Label: say("lost by the core system", "核心系统缺失"),
+		ID:    say("hold, or the payment of a premium", "冻结，或保费的支付"),
+		Cause: say(
+			"The core system lacks a movement that it has confirmed, or contradicts the gateway's log. The payer's "+
 				"account is wrong by this amount.",
-			ZH: "核心系统缺少其已确认的资金变动，或与网关的日志相矛盾。共济人账户因此相差该金额。",
-		},
-		Action: text{
-			EN: "Run gateway core repair with the time of the backup, or an earlier one if the last repair warned about " +
-				"its time. If the account lacks the money, run it again after the next credit. Only if that cannot correct " +
+			"核心系统缺少其已确认的资金变动，或与网关的日志相矛盾。共济人账户因此相差该金额。"),
+		Action: say(
+			"Run gateway core repair with the time of the backup, or an earlier one if the last repair warned about "+
+				"its time. If the account lacks the money, run it again after the next credit. Only if that cannot correct "+
 				"it, record with gateway clearing settle that the agency collects or writes off the money.",
-			ZH: "按备份的时间执行 gateway core repair；如果上一次修复对时间有警告，请改用更早的时间。账户余额不足的，待下次划入后再执行。" +
-				"只有仍无法更正时，才用 gateway clearing settle 登记由经办机构另行收回或核销。",
-		},
-		Notes: text{
-			EN: "A [repair](recovery.md#repair-a-core-system) raises this alarm for what it cannot repeat, and the daily " +
-				"comparison or a waiting refund raises it for a loss that nothing else has found. **Run the repair once more " +
-				"before anyone corrects the account by hand,** because a delayed call may have corrected it. If the account " +
-				"was already corrected after `new_core`, only resolve the alarm.\n\n" +
-				"- A missing capture or refund is an irregular item, whose ID is the hold's with `/c`. Its `amount` is " +
-				"missing as a debit, and its `refunded` as a credit. Every repair tries it again until two operators settle " +
-				"it, so settle it **before** the agency corrects the account. Only this region settles it: as `paid` if the " +
-				"agency and the payer make up the difference, and otherwise as `written_off`. Until then, the alarm cannot " +
-				"be resolved. `gateway payment show HOLD --open` names the payer. " +
-				"Refunds of the payment wait, and afterward become suspense items. " +
-				"Offset such an item against a debt that was written off, and record it as `paid` with that decision.\n" +
-				"- **In a SQL core, the money of a hold that is still open has already left the account.** If only its " +
-				"capture is missing, collect nothing, and settle the item as `paid`.\n" +
-				"- If the alarm's own ID ends with `/c`, a second loss has taken a further part of a settled hold. Have the " +
-				"account corrected, and resolve the alarm.\n" +
-				"- An open hold that could not be placed again fails at its capture, with `capture_failed`.\n" +
-				"- A repair never corrects a contradiction, such as a larger capture than the log has. It never repeats a " +
-				"release whose money became a suspense item, because the finance office may have paid it. It never places " +
-				"a hold that a recovery of the gateway has rebuilt. Have the account corrected, and resolve the alarm.\n" +
-				"- For a premium, the core system has rejected the registration, and the node's log has the reason. Have " +
+			"按备份的时间执行 gateway core repair；如果上一次修复对时间有警告，请改用更早的时间。账户余额不足的，待下次划入后再执行。"+
+				"只有仍无法更正时，才用 gateway clearing settle 登记由经办机构另行收回或核销。"),
+		Notes: say(
+			"A [repair](recovery.md#repair-a-core-system) raises this alarm for what it cannot repeat, and the daily "+
+				"comparison or a waiting refund raises it for a loss that nothing else has found. **Run the repair once more "+
+				"before anyone corrects the account by hand,** because a delayed call may have corrected it. If the account "+
+				"was already corrected after `new_core`, only resolve the alarm.\n\n"+
+				"- A missing capture or refund is an irregular item, whose ID is the hold's with `/c`. Its `amount` is "+
+				"missing as a debit, and its `refunded` as a credit. Every repair tries it again until two operators settle "+
+				"it, so settle it **before** the agency corrects the account. Only this region settles it: as `paid` if the "+
+				"agency and the payer make up the difference, and otherwise as `written_off`. Until then, the alarm cannot "+
+				"be resolved. `gateway payment show HOLD --open` names the payer. "+
+				"Refunds of the payment wait, and afterward become suspense items. "+
+				"Offset such an item against a debt that was written off, and record it as `paid` with that decision.\n"+
+				"- **In a SQL core, the money of a hold that is still open has already left the account.** If only its "+
+				"capture is missing, collect nothing, and settle the item as `paid`.\n"+
+				"- If the alarm's own ID ends with `/c`, a second loss has taken a further part of a settled hold. Have the "+
+				"account corrected, and resolve the alarm.\n"+
+				"- An open hold that could not be placed again fails at its capture, with `capture_failed`.\n"+
+				"- A repair never corrects a contradiction, such as a larger capture than the log has. It never repeats a "+
+				"release whose money became a suspense item, because the finance office may have paid it. It never places "+
+				"a hold that a recovery of the gateway has rebuilt. Have the account corrected, and resolve the alarm.\n"+
+				"- For a premium, the core system has rejected the registration, and the node's log has the reason. Have "+
 				"the premium registered by hand.",
-			ZH: "[修复](recovery.zh-CN.md#修复核心系统)对无法重做的资金变动产生此告警；每日对账或等待中的退费发现其他检查未发现的丢失时，也会产生此告警。" +
-				"**手工更正账户之前，请再执行一次修复，** 因为延迟到达的调用可能已经更正了账户。" +
-				"如果使用 `new_core` 之后已经手工更正过账户，只需处理该告警。\n\n" +
-				"- 缺失的扣款或退费是一个异常项，其编号为冻结号加 `/c`。`amount` 是少扣的金额，`refunded` 是少退的金额。" +
-				"在两名操作员了结之前，每次修复都会重试，因此请**先**了结，再由经办机构更正账户。只需本统筹区了结：" +
-				"经办机构与共济人另行结清差额的，登记为 `paid`，否则登记为 `written_off`。在此之前，该告警无法标记为已处理。" +
-				"`gateway payment show HOLD --open` 会显示共济人。该支付的退费会一直等待，了结之后转为挂账款项。" +
-				"如果欠款已核销，请以该挂账款项冲抵，并凭该决定登记为 `paid`。\n" +
-				"- **使用 SQL 核心系统时，仍未了结的冻结所占的资金已经离开账户。** 如果缺失的只是其扣款，请不要再收款，直接以 `paid` 了结。\n" +
-				"- 如果告警本身的编号以 `/c` 结尾，说明再次丢失数据时，已了结的冻结又缺失了一部分。请更正账户后处理该告警。\n" +
-				"- 未能重新冻结的未结冻结会在扣款时失败，并产生 `capture_failed`。\n" +
-				"- 修复不会更正相互矛盾的记录，例如扣款金额大于日志所记。资金已转为挂账的解冻不会重做，因为财务部门可能已经清退。" +
-				"由网关恢复处理重建的冻结也不会重做。请更正账户后处理该告警。\n" +
-				"- 对于保费，核心系统拒绝了登记，原因见节点日志。请手工登记该保费。",
-		},
+			"[修复](recovery.zh-CN.md#修复核心系统)对无法重做的资金变动产生此告警；每日对账或等待中的退费发现其他检查未发现的丢失时，也会产生此告警。"+
+				"**手工更正账户之前，请再执行一次修复，** 因为延迟到达的调用可能已经更正了账户。"+
+				"如果使用 `new_core` 之后已经手工更正过账户，只需处理该告警。\n\n"+
+				"- 缺失的扣款或退费是一个异常项，其编号为冻结号加 `/c`。`amount` 是少扣的金额，`refunded` 是少退的金额。"+
+				"在两名操作员了结之前，每次修复都会重试，因此请**先**了结，再由经办机构更正账户。只需本统筹区了结："+
+				"经办机构与共济人另行结清差额的，登记为 `paid`，否则登记为 `written_off`。在此之前，该告警无法标记为已处理。"+
+				"`gateway payment show HOLD --open` 会显示共济人。该支付的退费会一直等待，了结之后转为挂账款项。"+
+				"如果欠款已核销，请以该挂账款项冲抵，并凭该决定登记为 `paid`。\n"+
+				"- **使用 SQL 核心系统时，仍未了结的冻结所占的资金已经离开账户。** 如果缺失的只是其扣款，请不要再收款，直接以 `paid` 了结。\n"+
+				"- 如果告警本身的编号以 `/c` 结尾，说明再次丢失数据时，已了结的冻结又缺失了一部分。请更正账户后处理该告警。\n"+
+				"- 未能重新冻结的未结冻结会在扣款时失败，并产生 `capture_failed`。\n"+
+				"- 修复不会更正相互矛盾的记录，例如扣款金额大于日志所记。资金已转为挂账的解冻不会重做，因为财务部门可能已经清退。"+
+				"由网关恢复处理重建的冻结也不会重做。请更正账户后处理该告警。\n"+
+				"- 对于保费，核心系统拒绝了登记，原因见节点日志。请手工登记该保费。"),
 	},
 	{
 		Name: "limit_uncovered", Money: true,
-		Label: text{EN: "limit uncovered", ZH: "虚拟额度冻结不足"},
-		ID:    text{EN: "grant", ZH: "授权"},
-		Cause: text{
-			EN: "The core system holds less than the remaining virtual limit of this grant.",
-			ZH: "核心系统冻结的金额少于该授权剩余的虚拟额度。",
-		},
-		Action: text{
-			EN: "Notify the payer that this grant may not cover payments in full. The gateway retries the hold at least " +
+		Label: say("limit uncovered", "虚拟额度冻结不足"),
+		ID:    say("grant", "授权"),
+		Cause: say(
+			"The core system holds less than the remaining virtual limit of this grant.",
+			"核心系统冻结的金额少于该授权剩余的虚拟额度。"),
+		Action: say(
+			"Notify the payer that this grant may not cover payments in full. The gateway retries the hold at least "+
 				"hourly.",
-			ZH: "告知共济人该授权下的支付可能不足额。网关至少每小时重试冻结一次。",
-		},
-		Notes: text{
-			EN: "The payer has spent the money of the [virtual limit](../protocol.md#13-virtual-limits) or is unknown. " +
+			"告知共济人该授权下的支付可能不足额。网关至少每小时重试冻结一次。"),
+		Notes: say(
+			"The payer has spent the money of the [virtual limit](../protocol.md#13-virtual-limits) or is unknown. "+
 				"No money is lost. The alarm closes when all of the money is held again, or the payer is not insured.",
-			ZH: "原因是共济人已花掉[虚拟额度](../protocol.md#13-virtual-limits)对应的资金，或查无此人。资金不会丢失。" +
-				"全额冻结或共济人不在保时，告警自动关闭。",
-		},
+			"原因是共济人已花掉[虚拟额度](../protocol.md#13-virtual-limits)对应的资金，或查无此人。资金不会丢失。"+
+				"全额冻结或共济人不在保时，告警自动关闭。"),
 	},
 	{
 		Name: "correction_incomplete", Money: true,
-		Label: text{EN: "correction incomplete", ZH: "绑定更正不完整"},
-		ID:    text{EN: "import", ZH: "导入编号"},
-		Cause: text{
-			EN: "A corrected file of bindings lacks imported grants that are still in force, or has rejected rows. These " +
+		Label: say("correction incomplete", "绑定更正不完整"),
+		ID:    say("import", "导入编号"),
+		Cause: say(
+			"A corrected file of bindings lacks imported grants that are still in force, or has rejected rows. These "+
 				"grants continue to pay with their old values.",
-			ZH: "更正文件缺少仍然有效的已导入授权，或有被拒绝的行。这些授权仍按原数据支付。",
-		},
-		Action: text{
-			EN: "Run the same gateway grants import with --dry-run, and read its result file. For a binding that has " +
+			"更正文件缺少仍然有效的已导入授权，或有被拒绝的行。这些授权仍按原数据支付。"),
+		Action: say(
+			"Run the same gateway grants import with --dry-run, and read its result file. For a binding that has "+
 				"ended, add its row with the status ended. Correct the rejected rows, and send the file again.",
-			ZH: "请加 --dry-run 执行同一条 gateway grants import 命令，并查看结果文件。已解除的绑定，请补上该行并把状态填为已终止；" +
-				"被拒绝的行，请改正后重新提交文件。",
-		},
-		Notes: text{
-			EN: "The result file lists each missing grant as `absent`, with the row number 0. If the file was meant to " +
+			"请加 --dry-run 执行同一条 gateway grants import 命令，并查看结果文件。已解除的绑定，请补上该行并把状态填为已终止；"+
+				"被拒绝的行，请改正后重新提交文件。"),
+		Notes: say(
+			"The result file lists each missing grant as `absent`, with the row number 0. If the file was meant to "+
 				"have only some rows, resolve the alarm with that reason. See [corrections](../takeover.md#correct-an-import).",
-			ZH: "结果文件把缺少的授权列为 `absent`，行号为 0。如果文件本来就只含部分行，请以此为理由关闭告警。" +
-				"参见[更正导入](../takeover.zh-CN.md#更正导入)。",
-		},
+			"结果文件把缺少的授权列为 `absent`，行号为 0。如果文件本来就只含部分行，请以此为理由关闭告警。"+
+				"参见[更正导入](../takeover.zh-CN.md#更正导入)。"),
 	},
 	{
 		Name: "correction_excess", Money: true,
-		Label: text{EN: "paid beyond a corrected grant", ZH: "更正后发现超额支付"},
-		ID:    text{EN: "grant", ZH: "授权"},
-		Cause: text{
-			EN: "A correction shows that the gateway has paid beyond this imported grant's limits or wallet, or under a " +
+		Label: say("paid beyond a corrected grant", "更正后发现超额支付"),
+		ID:    say("grant", "授权"),
+		Cause: say(
+			"A correction shows that the gateway has paid beyond this imported grant's limits or wallet, or under a "+
 				"binding that has ended.",
-			ZH: "更正后发现，网关在该导入授权下的支付超出了限额或钱包余额，或其绑定已经解除。",
-		},
-		Action: text{
-			EN: "Inform the payer. If the payer does not accept the payments, have the institutions refund them, and " +
+			"更正后发现，网关在该导入授权下的支付超出了限额或钱包余额，或其绑定已经解除。"),
+		Action: say(
+			"Inform the payer. If the payer does not accept the payments, have the institutions refund them, and "+
 				"charge the patient instead.",
-			ZH: "请告知共济人。共济人不认可这些支付的，请定点机构办理退费，改由患者支付。",
-		},
-		Notes: text{
-			EN: "The amount is the largest excess over one limit. For an ended binding, it is all that the gateway has " +
+			"请告知共济人。共济人不认可这些支付的，请定点机构办理退费，改由患者支付。"),
+		Notes: say(
+			"The amount is the largest excess over one limit. For an ended binding, it is all that the gateway has "+
 				"paid under it, also before its end. The audit event `grant_import_corrected` names each excess.",
-			ZH: "金额是各项限额中最大的超出部分。对已解除的绑定，金额是网关在其下的全部支付，含解除之前的支付。" +
-				"审计事件 `grant_import_corrected` 列出每一项超出的金额。",
-		},
+			"金额是各项限额中最大的超出部分。对已解除的绑定，金额是网关在其下的全部支付，含解除之前的支付。"+
+				"审计事件 `grant_import_corrected` 列出每一项超出的金额。"),
 	},
 	{
 		Name: "grants_ending", Money: true,
-		Label: text{EN: "grants ending", ZH: "待终止的共济关系异常多"},
-		ID:    text{EN: "day and number of grants", ZH: "日期和授权数量"},
-		Cause: text{
-			EN: "The daily check would end unusually many grants, so it has stopped ending them. The alarm's ID shows " +
+		Label: say("grants ending", "待终止的共济关系异常多"),
+		ID:    say("day and number of grants", "日期和授权数量"),
+		Cause: say(
+			"The daily check would end unusually many grants, so it has stopped ending them. The alarm's ID shows "+
 				"the day and their number.",
-			ZH: "每日核查将终止的共济关系异常多，已停止终止。告警编号为日期和数量。",
-		},
-		Action: text{
-			EN: "First verify the insurance statuses in the core system, and correct them. When you resolve this alarm, " +
+			"每日核查将终止的共济关系异常多，已停止终止。告警编号为日期和数量。"),
+		Action: say(
+			"First verify the insurance statuses in the core system, and correct them. When you resolve this alarm, "+
 				"the check runs again and permanently ends the grants of those who have been uninsured long enough.",
-			ZH: "请先核实并更正核心系统中的参保状态。处理本告警后网关将重新核查，并永久终止未参保已达规定时长人员的共济关系。",
-		},
-		Notes: text{
-			EN: "See [the daily check](../rules.md#the-daily-check).",
-			ZH: "参见[每日巡检](../rules.zh-CN.md#每日巡检)。",
-		},
+			"请先核实并更正核心系统中的参保状态。处理本告警后网关将重新核查，并永久终止未参保已达规定时长人员的共济关系。"),
+		Notes: say(
+			"See [the daily check](../rules.md#the-daily-check).",
+			"参见[每日巡检](../rules.zh-CN.md#每日巡检)。"),
 	},
 	{
 		Name: "quota_exceeded", Money: true,
-		Label: text{EN: "quota exceeded", ZH: "超出年度共济额度"},
-		ID:    text{EN: "grant", ZH: "授权"},
-		Cause: text{
-			EN: "Before a new identity number was entered, this grant's payer used more than the annual quota under both " +
+		Label: say("quota exceeded", "超出年度共济额度"),
+		ID:    say("grant", "授权"),
+		Cause: say(
+			"Before a new identity number was entered, this grant's payer used more than the annual quota under both "+
 				"numbers.",
-			ZH: "登记证件号码变更之前，该共济人在新旧两个号码下合计使用的金额超出了年度额度。",
-		},
-		Action: text{
-			EN: "Ask the payer to revoke an unspent wallet, have a payment refunded, or accept the excess.",
-			ZH: "请共济人撤销尚有余额的医保钱包，或办理退费，或认可超出的金额。",
-		},
-		Notes: text{
-			EN: "See [after a new identity number](../rules.md#after-a-new-identity-number).",
-			ZH: "参见[证件号码变更之后](../rules.zh-CN.md#证件号码变更之后)。",
-		},
+			"登记证件号码变更之前，该共济人在新旧两个号码下合计使用的金额超出了年度额度。"),
+		Action: say(
+			"Ask the payer to revoke an unspent wallet, have a payment refunded, or accept the excess.",
+			"请共济人撤销尚有余额的医保钱包，或办理退费，或认可超出的金额。"),
+		Notes: say(
+			"See [after a new identity number](../rules.md#after-a-new-identity-number).",
+			"参见[证件号码变更之后](../rules.zh-CN.md#证件号码变更之后)。"),
 	},
 }
 
 var refundKinds = []Kind{
 	{
 		Name: "refund_waits", Money: true, Command: showPayment,
-		Label: text{EN: "refund delayed", ZH: "退费等待过久"},
-		ID:    text{EN: "refund", ZH: "退费"},
-		Cause: text{EN: "A refund was delayed by more than 15 minutes.", ZH: "一笔退费曾等待超过 15 分钟。"},
-		Action: text{
-			EN: "Restore the gateway or core system of the payer's region, then check that the refund is complete. The " +
+		Label: say("refund delayed", "退费等待过久"),
+		ID:    say("refund", "退费"),
+		Cause: say("A refund was delayed by more than 15 minutes.", "一笔退费曾等待超过 15 分钟。"),
+		Action: say(
+			"Restore the gateway or core system of the payer's region, then check that the refund is complete. The "+
 				"gateway retries it automatically.",
-			ZH: "恢复共济人参保地的网关或核心系统，再核实退费已完成。网关会自动重试。",
-		},
-		Notes: text{
-			EN: "The alarm is raised only once for each refund, in the visit region and in the home region that cannot " +
-				"pay. The refund shows `region_unreachable` if the payer's home region is unreachable, or " +
-				"`core_unavailable` if its core system does not respond. If the fault is in the payer's region, notify its " +
+			"恢复共济人参保地的网关或核心系统，再核实退费已完成。网关会自动重试。"),
+		Notes: say(
+			"The alarm is raised only once for each refund, in the visit region and in the home region that cannot "+
+				"pay. The refund shows `region_unreachable` if the payer's home region is unreachable, or "+
+				"`core_unavailable` if its core system does not respond. If the fault is in the payer's region, notify its "+
 				"operators. No money is lost, and each retry has the same reference.",
-			ZH: "每笔退费只在就医地和无法退费的参保地各产生一次该告警。共济人的参保地不可达时，退费显示 " +
-				"`region_unreachable`；其核心系统没有响应时，显示 `core_unavailable`。如果故障在共济人的参保地，" +
-				"请通知其操作员。资金不会丢失，每次重试都使用同一个流水号。",
-		},
+			"每笔退费只在就医地和无法退费的参保地各产生一次该告警。共济人的参保地不可达时，退费显示 "+
+				"`region_unreachable`；其核心系统没有响应时，显示 `core_unavailable`。如果故障在共济人的参保地，"+
+				"请通知其操作员。资金不会丢失，每次重试都使用同一个流水号。"),
 	},
 	{
 		Name: "refund_in_doubt", Money: true, Command: showClearing,
-		Label: text{EN: "refund in doubt", ZH: "退费存疑"},
-		ID:    text{EN: "suspense item", ZH: "挂账款项"},
-		Cause: text{
-			EN: "This region has taken a refund as the successor of a region that has left. That region may already " +
+		Label: say("refund in doubt", "退费存疑"),
+		ID:    say("suspense item", "挂账款项"),
+		Cause: say(
+			"This region has taken a refund as the successor of a region that has left. That region may already "+
 				"have returned the money to the payer.",
-			ZH: "本统筹区作为已退出统筹区的承继方接收了一笔退费。该统筹区可能已经把这笔钱退给了共济人。",
-		},
-		Action: text{
-			EN: "Before you pay out the suspense item, look for its ID in the records of the region that has left. If " +
+			"本统筹区作为已退出统筹区的承继方接收了一笔退费。该统筹区可能已经把这笔钱退给了共济人。"),
+		Action: say(
+			"Before you pay out the suspense item, look for its ID in the records of the region that has left. If "+
 				"the payer has the money, do not pay again, and settle the item with the original reference.",
-			ZH: "清退该挂账款项之前，请先在已退出统筹区的记录中查找其编号。如果共济人已收到这笔钱，不要再次付款，" +
-				"只需用原先的凭证号了结该款项。",
-		},
+			"清退该挂账款项之前，请先在已退出统筹区的记录中查找其编号。如果共济人已收到这笔钱，不要再次付款，"+
+				"只需用原先的凭证号了结该款项。"),
 	},
 	{
 		Name: "archive_needed", Money: true, Command: showPayment,
-		Label: text{EN: "archive needed", ZH: "等待支付归档"},
-		ID:    text{EN: "hold or payment", ZH: "冻结或支付"},
-		Cause: text{
-			EN: "A refund or another message waits for a payment archive that cannot be read.",
-			ZH: "一笔退费或其他消息正在等待无法读取的支付归档。",
-		},
-		Action: text{
-			EN: "Restore the payment archive from another node or a backup. The gateway then continues and resolves this " +
+		Label: say("archive needed", "等待支付归档"),
+		ID:    say("hold or payment", "冻结或支付"),
+		Cause: say(
+			"A refund or another message waits for a payment archive that cannot be read.",
+			"一笔退费或其他消息正在等待无法读取的支付归档。"),
+		Action: say(
+			"Restore the payment archive from another node or a backup. The gateway then continues and resolves this "+
 				"alarm.",
-			ZH: "请从其他节点或备份恢复该支付归档。网关会自动继续处理并解除本告警。",
-		},
-		Notes: text{
-			EN: "The payment has [left the state](../adr/0026-payment-archives.md), and the leader tries to read its " +
+			"请从其他节点或备份恢复该支付归档。网关会自动继续处理并解除本告警。"),
+		Notes: say(
+			"The payment has [left the state](../adr/0026-payment-archives.md), and the leader tries to read its "+
 				"archive every 10 seconds. Other payments are not affected, and no money is lost.",
-			ZH: "该支付已[移出状态](../adr/0026-payment-archives.md)，主节点每 10 秒尝试读取一次其归档。" +
-				"其他支付不受影响，资金也不会丢失。",
-		},
+			"该支付已[移出状态](../adr/0026-payment-archives.md)，主节点每 10 秒尝试读取一次其归档。"+
+				"其他支付不受影响，资金也不会丢失。"),
 	},
 	{
 		Name: "refund_failed", Money: true, Command: showPayment,
-		Label: text{EN: "refund failed", ZH: "退费失败"},
-		ID:    text{EN: "refund", ZH: "退费"},
-		Cause: text{
-			EN: "A refund failed, so the money was not returned to the payer's account.",
-			ZH: "退费失败，款项未退回共济人账户。",
-		},
-		Action: text{
-			EN: "Ask the payer's region to fix the cause, then ask the hospital's platform to request the refund again.",
-			ZH: "请共济人参保地排除原因，再由医院平台重新发起退费。",
-		},
-		Notes: text{
-			EN: "The refund's `code` gives the reason: the identity, the insurance status, a closed account or the core " +
-				"system. The new request is only for the part that failed. If the alarm names a payment, that payment was " +
+		Label: say("refund failed", "退费失败"),
+		ID:    say("refund", "退费"),
+		Cause: say(
+			"A refund failed, so the money was not returned to the payer's account.",
+			"退费失败，款项未退回共济人账户。"),
+		Action: say(
+			"Ask the payer's region to fix the cause, then ask the hospital's platform to request the refund again.",
+			"请共济人参保地排除原因，再由医院平台重新发起退费。"),
+		Notes: say(
+			"The refund's `code` gives the reason: the identity, the insurance status, a closed account or the core "+
+				"system. The new request is only for the part that failed. If the alarm names a payment, that payment was "+
 				"reversed after its 256th refund, and the two regions must return the rest outside the gateway.",
-			ZH: "退费的 `code` 给出了原因：身份信息、参保状态、账户已注销或核心系统。新的请求只针对失败的部分。" +
-				"如果告警给出的是支付号，说明该支付在第 256 次退费之后被冲正，剩余款项须由两个统筹区在网关之外退回。",
-		},
+			"退费的 `code` 给出了原因：身份信息、参保状态、账户已注销或核心系统。新的请求只针对失败的部分。"+
+				"如果告警给出的是支付号，说明该支付在第 256 次退费之后被冲正，剩余款项须由两个统筹区在网关之外退回。"),
 	},
 }
