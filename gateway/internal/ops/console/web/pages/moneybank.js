@@ -234,7 +234,7 @@ export function tabulateBank(c) {
     {
       id:
         ([e.transfer ?? e.remark, e.label].join(" ").trim() || "—") +
-        (e.fee ? t(`，手续费 ¥${e.fee}`, `, fee ¥${e.fee}`) : ""),
+        (e.fee ? t("，手续费 ", ", fee ") + formatMoney(e.fee) : ""),
     },
     e.why === "returned" ? t("已退回", "Returned") : offerReversal(e.id, effect),
   ];
