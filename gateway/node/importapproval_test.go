@@ -168,7 +168,7 @@ func (d *importDesk) importStatus() {
 		return bytes.ReplaceAll(body, []byte(`"stopped":1`), []byte(`"stopped":0`))
 	})
 	d.approvePrinted(d.run("people import FILE", list, command.ErrWaits, "waits"), "insurance stops: 0")
-	d.run("people import FILE", list, command.ErrRefused, "would change more than it showed")
+	d.run("people import FILE", list, command.ErrRefused, "something that it did not show")
 	restore()
 	d.approvePrinted(d.run("people import FILE", list, command.ErrWaits, "waits"),
 		"new accounts: 0, with ¥0.00, insurance stops: 1")

@@ -115,6 +115,8 @@ type GrantImportPart struct {
 	AsOf       string `json:"as_of,omitempty"` // the latest day of any used amounts
 	// Changes is nil unless this part of a correction changes something.
 	Changes *GrantChanges `json:"changes,omitempty"`
+	// Stuck says that the dry run has rejected all these changes, so they alone need no further approval.
+	Stuck bool `json:"stuck,omitempty"`
 }
 
 // GrantImportState names an import, and its approval request until that is approved.
@@ -164,7 +166,7 @@ type GrantResult struct {
 	// Excess lists what is already used beyond each limit, such as "annual_quota 80.00, wallet_left 20.00".
 	Excess string `json:"excess,omitempty"`
 	// The dry run of a correction also returns the row's key, and the change that needs an approval. Unlike Change,
-	// Planned is set for a waiting row and a new row too.
+	// Planned depends only on the file and the imported values, so a new, waiting or rejected row can have it too.
 	Key     string       `json:"key,omitempty"`
 	Planned *GrantChange `json:"planned,omitempty"`
 }

@@ -267,16 +267,18 @@ type PeoplePart struct {
 	Balance     int64  `json:"balance"`
 	Opening     int64  `json:"opening"`
 	Largest     int64  `json:"largest"` // balance or opening balance
-	// Changes is shown to the second operator. The part is rejected if it would change more when it is imported.
+	// Changes is shown to the second operator. The part is rejected if it would change anything else when it is imported.
 	Changes *PeopleChanges `json:"changes,omitempty"`
 }
 
 // PeopleChanges counts what the import of some people changes.
 type PeopleChanges struct {
-	Stopped  int   `json:"stopped"`  // people whose insurance becomes suspended or ended
-	Restated int   `json:"restated"` // other changes of the scheme or the status
-	Added    int   `json:"added"`    // new accounts
-	Balance  int64 `json:"balance"`  // of the new accounts, in fen
+	Stopped  int    `json:"stopped"`  // people whose insurance becomes suspended or ended
+	Resumed  int    `json:"resumed"`  // people who are insured again
+	Restated int    `json:"restated"` // other changes of the scheme
+	Digest   string `json:"digest"`   // of whom these three concern, and of their old values; empty for nobody
+	Added    int    `json:"added"`    // new accounts
+	Balance  int64  `json:"balance"`  // of the new accounts, in fen
 }
 
 // ExistingPeople compares the persons of a people file who already have an account with what the region has stored. The

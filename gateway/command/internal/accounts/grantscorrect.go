@@ -20,8 +20,20 @@ const absentShown = 20
 // correctionPlan is what the dry run of a correction has found.
 type correctionPlan struct {
 	changes  [][]admin.GrantChange // of each part
+	isLive   []bool                // whether the part has a change that is not rejected
 	rejected int
 	absent   []admin.ImportedGrant
+}
+
+func (c *correctionPlan) add(part int, r *admin.GrantResult) {
+	isRejected := r.State == admin.GrantRejected
+	if isRejected {
+		c.rejected++
+	}
+	if r.Planned != nil {
+		c.changes[part] = append(c.changes[part], *r.Planned)
+		c.isLive[part] = c.isLive[part] || !isRejected
+	}
 }
 
 // review collects the results of a dry run, and prints what the second operator will see.
@@ -30,13 +42,12 @@ func (s *grantSender) review(ctx context.Context) error {
 	for at, results := range s.results {
 		for i := range results {
 			r := &results[i]
+			if r.Key == "" && r.State != admin.GrantRejected {
+				return cli.RefuseWith("the region's leader has an earlier release: finish the upgrade first",
+					"本统筹区的主节点仍是较早的版本：请先完成升级")
+			}
 			inFile[r.Key] = true
-			if r.Planned != nil {
-				plan.changes[at] = append(plan.changes[at], *r.Planned)
-			}
-			if r.State == admin.GrantRejected {
-				plan.rejected++
-			}
+			plan.add(at, r)
 		}
 	}
 	if err := s.findAbsent(ctx, inFile); err != nil {

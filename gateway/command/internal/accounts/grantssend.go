@@ -55,7 +55,7 @@ func (i *grantsImport) send(ctx context.Context, p *cli.Program, list *grantimpo
 	s := &grantSender{
 		p: p, to: i.WithReason(i.Reason), list: list, results: make([][]admin.GrantResult, len(list.Parts)),
 		reasons: map[admin.Words]*admin.Words{}, correct: i.Correct,
-		plan: correctionPlan{changes: make([][]admin.GrantChange, len(list.Parts))},
+		plan: correctionPlan{changes: make([][]admin.GrantChange, len(list.Parts)), isLive: make([]bool, len(list.Parts))},
 	}
 	path, deadline := cmp.Or(i.Result, i.File+".result.csv"), time.Now().Add(i.Wait)
 	err := checkResultFile(path)
@@ -108,6 +108,7 @@ func (s *grantSender) describeImport(platform string) (*admin.GrantImport, error
 			Digest: hex.EncodeToString(digest[:]), Rows: t.Rows, Open: t.Open, Mandates: t.Mandates,
 			WalletLeft: t.WalletLeft.Fen(), UsedYear: t.UsedYear.Fen(), UsedMonth: t.UsedMonth.Fen(),
 			QuotaUsed: t.QuotaUsed.Fen(), AsOf: t.AsOf.String(), Changes: changes,
+			Stuck: changes != nil && !s.plan.isLive[at],
 		})
 	}
 	return request, nil

@@ -102,7 +102,7 @@ func Find(name string) Kind {
 	}
 	return Kind{
 		Name: name, Money: true,
-		Cause: say("The gateway found a problem with money: " + name + ".", "网关发现资金异常：" + name + "。"),
+		Cause: say("The gateway found a problem with money: "+name+".", "网关发现资金异常："+name+"。"),
 		Action: say(
 			"Look up this kind of alarm in docs/reference/alarms.md, and check the money before you pay anything.",
 			"请在 docs/reference/alarms.zh-CN.md 中查阅该类告警，核实资金后再付款。"),

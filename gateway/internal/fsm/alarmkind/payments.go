@@ -159,6 +159,21 @@ var paymentKinds = []Kind{
 				"全额冻结或共济人不在保时，告警自动关闭。"),
 	},
 	{
+		Name: "correction_pending", Money: true,
+		Label: say("correction pending", "绑定更正尚未执行完"),
+		ID:    say("import", "导入编号"),
+		Cause: say(
+			"A correction of bindings is approved, but not all its changes are applied. Those grants continue to pay with "+
+				"their old values.",
+			"绑定更正已获批准，但还有变更没有执行。这些授权仍按原数据支付。"),
+		Action: say(
+			"Run the same gateway grants import again. The alarm closes when all approved changes are applied.",
+			"请再次执行同一条 gateway grants import 命令。已批准的变更全部生效后，告警自动关闭。"),
+		Notes: say(
+			"If the other rows are rejected, or you have sent them in another file, resolve the alarm with that reason.",
+			"如果其余各行被拒绝，或已用另一个文件提交，请以此为理由关闭告警。"),
+	},
+	{
 		Name: "correction_incomplete", Money: true,
 		Label: say("correction incomplete", "绑定更正不完整"),
 		ID:    say("import", "导入编号"),
@@ -182,18 +197,19 @@ var paymentKinds = []Kind{
 		Label: say("paid beyond a corrected grant", "更正后发现超额支付"),
 		ID:    say("grant", "授权"),
 		Cause: say(
-			"A correction shows that the gateway has paid beyond this imported grant's limits or wallet, or under a "+
-				"binding that has ended.",
-			"更正后发现，网关在该导入授权下的支付超出了限额或钱包余额，或其绑定已经解除。"),
+			"The old system's data shows that the gateway has paid beyond this grant's limits, its wallet or its payer's "+
+				"quota, or under a binding that has ended.",
+			"按原系统的数据，网关在该授权下的支付超出了限额、钱包余额或共济人的年度额度，或其绑定已经解除。"),
 		Action: say(
 			"Inform the payer. If the payer does not accept the payments, have the institutions refund them, and "+
 				"charge the patient instead.",
 			"请告知共济人。共济人不认可这些支付的，请定点机构办理退费，改由患者支付。"),
 		Notes: say(
 			"The amount is the largest excess over one limit. For an ended binding, it is all that the gateway has "+
-				"paid under it, also before its end. The audit event `grant_import_corrected` names each excess.",
+				"paid under it, also before its end. A quota is checked only for the present benefit year, and "+
+				"its alarm names the payer's grant that has paid most.",
 			"金额是各项限额中最大的超出部分。对已解除的绑定，金额是网关在其下的全部支付，含解除之前的支付。"+
-				"审计事件 `grant_import_corrected` 列出每一项超出的金额。"),
+				"年度额度只核对本年度，其告警指明该共济人名下支付最多的授权。"),
 	},
 	{
 		Name: "grants_ending", Money: true,

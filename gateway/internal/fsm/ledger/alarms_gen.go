@@ -12,6 +12,7 @@ const (
 	AlarmHoldForgotten        = "hold_forgotten"        // ID: hold
 	AlarmCoreLacks            = "core_lacks"            // ID: hold, or the payment of a premium
 	AlarmLimitUncovered       = "limit_uncovered"       // ID: grant
+	AlarmCorrectionPending    = "correction_pending"    // ID: import
 	AlarmCorrectionIncomplete = "correction_incomplete" // ID: import
 	AlarmCorrectionExcess     = "correction_excess"     // ID: grant
 	AlarmGrantsEnding         = "grants_ending"         // ID: day and number of grants

@@ -34,6 +34,7 @@ type ReviewedCorrection struct {
 	Digests  []string
 	Sums     []ChangeSum
 	Examples []ImportChange
+	Rows     int // that it corrects or adds
 	// The rest is what the requester reports, because the node never sees the whole file at once.
 	Rejected       int      // rows
 	Absent         int      // imported grants in force that the file lacks
@@ -67,16 +68,19 @@ type ImportedList struct {
 
 // PeopleChanges counts what a part of a list of people changes.
 type PeopleChanges struct {
-	Stopped  int   // people whose insurance becomes suspended or ended
-	Restated int   // other changes of the scheme or the status
-	Added    int   // new accounts
-	Balance  int64 // of the new accounts, in fen
+	Stopped  int    // people whose insurance becomes suspended or ended
+	Resumed  int    // people who are insured again
+	Restated int    // other changes of the scheme
+	Digest   string // of whom these three concern, and of their old values; empty for nobody
+	Added    int    // new accounts
+	Balance  int64  // of the new accounts, in fen
 }
 
-// Covers reports whether other changes are not larger in any respect.
+// Covers reports whether other changes are the same, or are what an interrupted import has left of them.
 func (c PeopleChanges) Covers(other PeopleChanges) bool {
-	return other.Stopped <= c.Stopped && other.Restated <= c.Restated && other.Added <= c.Added &&
-		other.Balance <= c.Balance
+	isSame := other.Digest == c.Digest && other.Stopped == c.Stopped && other.Resumed == c.Resumed &&
+		other.Restated == c.Restated
+	return (isSame || other.Digest == "") && other.Added <= c.Added && other.Balance <= c.Balance
 }
 
 // SumParts returns the totals of the whole file.

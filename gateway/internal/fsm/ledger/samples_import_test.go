@@ -36,12 +36,12 @@ func sampleImport() ledger.ApproveImport {
 		[]ledger.ImportPart{{[32]byte{1}, totals}},
 		"li", "wang", true,
 		[]ledger.ImportChange{{"key/0", "CN-7", "values"}},
-		&ledger.ImportedList{ledger.ListInstitutions, "i-2", 1, 2, 3, []ledger.PeopleChanges{{1, 2, 3, 4}}},
+		&ledger.ImportedList{ledger.ListInstitutions, "i-2", 1, 2, 3, []ledger.PeopleChanges{{1, 2, 3, "digest", 4, 5}}},
 		&ledger.ReviewedCorrection{
 			[]string{"digest"},
 			[]ledger.ChangeSum{{"limit_raised", 1, 2}},
 			[]ledger.ImportChange{{"key", "CN-7", "values"}},
-			3, 4,
+			2, 3, 4,
 			[]string{"CN-8"},
 		},
 	}

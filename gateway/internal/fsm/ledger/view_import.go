@@ -28,6 +28,7 @@ const ImportPlatform = "gongji/import"
 // The kinds of keys under state.KeyImport.
 const (
 	PartImport      = "i" // import ID → ImportRecord
+	PartPendingRows = "n" // import ID → how many approved changes of a correction are not applied, in decimal
 	PartImportedRow = "r" // key of a row → ImportedRow
 	partLostEnd     = "e" // beneficiary's home, tag of a lost grant → the cause of its revocation
 	PartCountedRow  = "c" // key of a row → CountedRow

@@ -471,6 +471,7 @@ func (r *ReviewedCorrection) Walk(c *record.Coder) {
 	record.Strs(c, &r.Digests)
 	record.List(c, &r.Sums)
 	record.List(c, &r.Examples)
+	record.Int(c, &r.Rows)
 	record.Int(c, &r.Rejected)
 	record.Int(c, &r.Absent)
 	record.Strs(c, &r.AbsentExamples)
@@ -498,7 +499,9 @@ func (r *ImportedList) Walk(c *record.Coder) {
 // Walk encodes and decodes the fields in their order.
 func (r *PeopleChanges) Walk(c *record.Coder) {
 	record.Int(c, &r.Stopped)
+	record.Int(c, &r.Resumed)
 	record.Int(c, &r.Restated)
+	record.Str(c, &r.Digest)
 	record.Int(c, &r.Added)
 	record.Int(c, &r.Balance)
 }

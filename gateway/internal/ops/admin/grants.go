@@ -53,13 +53,14 @@ func (s *Server) checkCorrectionFormat(isCorrection bool) error {
 // requestImport returns an approved import, or else its approval request, which it creates if there is none.
 func (s *Server) requestImport(w http.ResponseWriter, q *http.Request) (any, error) {
 	ctx := q.Context()
-	c, err := s.readImport(w, q)
+	var in admin.GrantImport
+	c, err := s.readImport(w, q, &in)
 	if err != nil {
 		return nil, err
 	}
 	out := admin.GrantImportState{ImportID: c.ID}
 	approved, err := s.findImport(ctx, c.ID)
-	if err != nil || approved.IsValid(s.Now()) && coversImport(&approved.Order, c) {
+	if err != nil || approved.IsValid(s.Now()) && coversImport(&approved.Order, c, in.Parts) {
 		return out, err
 	}
 	keepListAlone(c)
@@ -81,15 +82,14 @@ func (s *Server) findImport(ctx context.Context, id string) (*ledger.ImportRecor
 	})
 }
 
-func (s *Server) readImport(w http.ResponseWriter, q *http.Request) (*ledger.ApproveImport, error) {
+func (s *Server) readImport(w http.ResponseWriter, q *http.Request, in *admin.GrantImport) (*ledger.ApproveImport, error) {
 	if err := s.checkImportFormat(); err != nil {
 		return nil, err
 	}
 	invalid := refuseWith(code.InvalidRequest,
 		"Send 1 to 4,000 parts, each with its digest and the totals of 1 to 250 rows. See docs/takeover.md.",
 		"请提交 1 至 4000 批，每批包含摘要和 1 至 250 行的合计，见 docs/takeover.zh-CN.md。")
-	var in admin.GrantImport
-	if decodeBody(w, q, grantImportMax, &in) != nil || len(in.Parts) == 0 || len(in.Parts) > ledger.ImportPartsMax {
+	if decodeBody(w, q, grantImportMax, in) != nil || len(in.Parts) == 0 || len(in.Parts) > ledger.ImportPartsMax {
 		return nil, invalid
 	}
 	if err := s.checkImportPlatform(in.Platform); err != nil {
@@ -117,7 +117,7 @@ func (s *Server) readImport(w http.ResponseWriter, q *http.Request) (*ledger.App
 	}
 	sum := s.Suite.Sum(record.Encode(c))
 	c.ID = "i-" + hex.EncodeToString(sum[:importIDBytes])
-	return c, s.addCorrection(q, &in, c)
+	return c, s.addCorrection(q, in, c)
 }
 
 // checkImportPlatform rejects a platform without a key, because no payer could revoke its grants.

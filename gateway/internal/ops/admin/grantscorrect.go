@@ -106,6 +106,9 @@ func (s *Server) readReview(in *admin.GrantImport) (*ledger.ReviewedCorrection, 
 	}
 	for _, sum := range sums {
 		out.Sums = append(out.Sums, ledger.ChangeSum(sum))
+		if sum.Kind == grantimport.KindCorrected || sum.Kind == grantimport.KindAdded {
+			out.Rows += sum.Count
+		}
 	}
 	_, examples = grantimport.SumChanges(examples)
 	out.Examples = storeChanges(examples[:min(len(examples), changeExamplesMax)])
@@ -123,7 +126,7 @@ func (s *Server) fingerprintChanges(changes *admin.GrantChanges) (string, error)
 
 // coversImport reports whether an approval covers all that a request for the same file would change. That is less than
 // was approved if an earlier run has been interrupted.
-func coversImport(approved, c *ledger.ApproveImport) bool {
+func coversImport(approved, c *ledger.ApproveImport, parts []admin.GrantImportPart) bool {
 	if (approved.Correction == nil) != (c.Correction == nil) {
 		return false
 	}
@@ -132,7 +135,7 @@ func coversImport(approved, c *ledger.ApproveImport) bool {
 		return !slices.ContainsFunc(c.Changes, isNew)
 	}
 	for part, digest := range c.Correction.Digests {
-		if digest != "" && !hasDigest(approved, part, digest) {
+		if digest != "" && !parts[part].Stuck && !hasDigest(approved, part, digest) {
 			return false
 		}
 	}
@@ -148,6 +151,7 @@ func hasDigest(approved *ledger.ApproveImport, part int, digest string) bool {
 func keepListAlone(c *ledger.ApproveImport) {
 	if r := c.Correction; r != nil && len(c.Changes) > 0 {
 		r.Digests, r.Sums, r.Examples = nil, nil, nil
+		r.Rows = len(c.Changes)
 	}
 }
 

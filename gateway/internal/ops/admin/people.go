@@ -5,6 +5,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"fmt"
 	"net/http"
 
@@ -155,11 +156,15 @@ func (s *Server) comparePerson(v ledger.View, p *listedPerson, place int, out *a
 	switch {
 	case stored.Status != listed.Status && listed.Status != int(policy.StatusNormal):
 		changes.Stopped++
-	case stored.Status != listed.Status || stored.Scheme != listed.Scheme:
+	case stored.Status != listed.Status:
+		changes.Resumed++
+	case stored.Scheme != listed.Scheme:
 		changes.Restated++
 	default:
 		return err
 	}
 	e.OtherStanding = append(e.OtherStanding, place)
+	digest := s.Suite.Sum(fmt.Appendln(nil, changes.Digest, place, stored.Scheme, stored.Status))
+	changes.Digest = hex.EncodeToString(digest[:importIDBytes])
 	return err
 }

@@ -67,10 +67,11 @@ func (s *Server) requestPeople(w http.ResponseWriter, q *http.Request) (any, err
 		digest, failed := hex.DecodeString(p.Fingerprint)
 		n := ledger.PeopleChanges(*cmp.Or(p.Changes, new(admin.PeopleChanges)))
 		figures := []int64{
-			int64(p.Rows), p.Balance, p.Opening, p.Largest, int64(n.Stopped), int64(n.Restated), int64(n.Added), n.Balance,
+			int64(p.Rows), p.Balance, p.Opening, p.Largest, n.Balance,
+			int64(n.Stopped), int64(n.Resumed), int64(n.Restated), int64(n.Added),
 		}
 		if failed != nil || len(digest) != federation.HashSize || slices.Min(figures) < 0 ||
-			slices.Max(figures) > partSumMax.Fen() {
+			slices.Max(figures) > partSumMax.Fen() || len(n.Digest) > 2*importIDBytes {
 			return nil, invalid
 		}
 		totals := ledger.ImportTotals{
@@ -115,9 +116,9 @@ func (s *Server) admitPeople(q *http.Request, sent config.People, checked []list
 	if err == nil && !coversPeople(approved, part, ledger.PeopleChanges(*compared.Part.Changes), s.Now()) {
 		err = refuseWith(code.Forbidden,
 			"A second operator must approve these people. An approval ends after seven days, when the token key is "+
-				"rotated, and when the list would change more than it showed. Request one with gateway people import of "+
-				"the node's release.",
-			"这些人员须经第二名操作员批准。批准满七天、令牌密钥轮换，或名单带来的变更多于批准时所示，批准即失效。"+
+				"rotated, and when the list would change something that it did not show. Request one with "+
+				"gateway people import of the node's release.",
+			"这些人员须经第二名操作员批准。批准满七天、令牌密钥轮换，或名单会带来批准时未显示的变更，批准即失效。"+
 				"请用与节点同版本的 gateway people import 申请。")
 	}
 	return list, err

@@ -76,8 +76,9 @@ func summarizeGrantChanges(c *ledger.ApproveImport) *admin.ActSummary {
 	s.Title = say("correct imported bindings (grants that end: %d, corrected: %d, rows in the file: %d)",
 		"更正已导入的绑定（终止 %d 个授权，更正 %d 行，文件共 %d 行）", ended.Count, corrected.Count, c.SumParts().Rows)
 	s.Irreversible = say("A grant that ends cannot be revived. The new values apply immediately, and payments under "+
-		"them are not undone. Limits that a payer has set stay.",
-		"被终止的授权无法恢复。新数据立即生效，按其完成的支付不会撤销。共济人自行设定的限额不变。")
+		"them are not undone. Limits that a payer has set stay, and so do grants that have already ended, "+
+		"although their rows are counted.",
+		"被终止的授权无法恢复。新数据立即生效，按其完成的支付不会撤销。共济人自行设定的限额和已经终止的授权不变，但这些行也计入统计。")
 	s.Count = corrected.Count + added.Count
 	moved := of[grantimport.KindWalletRaised].Amount + of[grantimport.KindWalletLowered].Amount + added.Amount
 	if moved > 0 {
@@ -107,8 +108,9 @@ func describeUnchanged(r *ledger.ReviewedCorrection) []admin.Words {
 		warnings = append(warnings, say("%s", "%s", grantimport.DescribeAbsent(r.Absent, r.AbsentExamples)))
 	}
 	if r.Rejected > 0 {
-		warnings = append(warnings, say("WARNING: rows that are rejected, and change no grant: %d",
-			"注意：有 %d 行被拒绝，不会变更授权", r.Rejected))
+		warnings = append(warnings, say("WARNING: the dry run has rejected %d rows. They may be counted above, but change "+
+			"no grant unless their cause is gone. The spending of a new row counts in either case.",
+			"注意：试运行拒绝了 %d 行。它们可能已计入上述统计，但原因消除之前不会变更授权。新增行的已用金额无论是否被拒绝都会计入。", r.Rejected))
 	}
 	return warnings
 }

@@ -90,8 +90,11 @@ func summarizePeople(c *ledger.ApproveImport) *admin.ActSummary {
 	}
 	var sum ledger.PeopleChanges
 	for _, part := range c.List.People {
-		sum.Stopped, sum.Restated = sum.Stopped+part.Stopped, sum.Restated+part.Restated
-		sum.Added, sum.Balance = sum.Added+part.Added, sum.Balance+part.Balance
+		sum.Stopped += part.Stopped
+		sum.Resumed += part.Resumed
+		sum.Restated += part.Restated
+		sum.Added += part.Added
+		sum.Balance += part.Balance
 	}
 	s.Sum = money.Amount(sum.Balance).String()
 	s.Title = say("import insured people (new accounts: %d, with ¥%s, insurance stops: %d)",
@@ -99,7 +102,8 @@ func summarizePeople(c *ledger.ApproveImport) *admin.ActSummary {
 	s.Facts = slices.Insert(s.Facts, 0,
 		say("People whose insurance is suspended or ends, so their grants stop paying and may end permanently: %d",
 			"暂停或终止参保 %d 人，其授权停止支付，并可能永久终止", sum.Stopped),
-		say("Other changes of the scheme or the status: %d", "其他险种或参保状态变更 %d 人", sum.Restated),
+		say("People who are insured again: %d, other changes of the scheme: %d", "恢复参保 %d 人，其他险种变更 %d 人",
+			sum.Resumed, sum.Restated),
 		say("In the file, people: %d, balances: ¥%s", "文件共 %d 人，余额合计 ¥%s", t.Rows, t.Balance))
 	return s
 }

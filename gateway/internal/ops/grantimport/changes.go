@@ -99,6 +99,10 @@ func classify(column, from, to string) (string, money.Amount) {
 // have no effect, so they are left out.
 func sumChange(c admin.GrantChange) []admin.GrantChangeSum {
 	var sums []admin.GrantChangeSum
+	row := admin.GrantChangeSum{Kind: KindCorrected, Count: 1}
+	if strings.HasPrefix(c.Values, newRow) {
+		row.Kind = KindAdded
+	}
 	isEnding := strings.Contains(c.Values, "status ")
 	for text := range strings.SplitSeq(c.Values, ", ") {
 		column, values, _ := strings.Cut(text, " ")
@@ -106,14 +110,14 @@ func sumChange(c admin.GrantChange) []admin.GrantChangeSum {
 		kind, by := classify(column, from, to)
 		isWallet := column == "wallet_left"
 		switch {
-		case isWallet && strings.HasPrefix(c.Values, newRow):
-			return []admin.GrantChangeSum{{Kind: KindAdded, Count: 1, Amount: by.Fen()}}
 		case FindKind(kind) < 0, isEnding && (isWallet || strings.HasSuffix(column, "_limit")):
-			continue
+		case isWallet && row.Kind == KindAdded:
+			row.Amount = by.Fen()
+		default:
+			sums = AddSums(sums, admin.GrantChangeSum{Kind: kind, Count: 1, Amount: by.Fen()})
 		}
-		sums = AddSums(sums, admin.GrantChangeSum{Kind: kind, Count: 1, Amount: by.Fen()})
 	}
-	return AddSums(sums, admin.GrantChangeSum{Kind: KindCorrected, Count: 1})
+	return AddSums(sums, row)
 }
 
 // AddSums adds to a list that has each kind once, in the order of a summary.

@@ -89,11 +89,6 @@ func describeChanges(old, next []value, except []string) string {
 	return strings.Join(changes, ", ")
 }
 
-// describeNewRow omits the other values, which the digest of the file's part determines.
-func describeNewRow(r *ledger.ImportRow) string {
-	return fmt.Sprintf("%s - → %s, wallet_left - → %s", newRow, r.Status, r.Grant.Terms.Limit)
-}
-
 func refuseExport() error {
 	return code.RefuseWith(code.InvalidRequest, "",
 		"This row is from an export of the gateway, whose amounts include later payments. Correct the old system's file "+
@@ -156,6 +151,24 @@ func (im *importer) checkReferenceIsFree(v ledger.View, in *admin.GrantRow, it *
 		"同一承诺书编号的授权有另一位共济人或使用人。如原行有误，请先把它更正为已终止且已用金额为 0；如两行都正确，请不加 --correct 导入本行。")
 }
 
+// planNewRow describes a new row as a change from nothing. Its limits restrict nothing that was allowed before, and the
+// day of its amounts can be today, so both are left out.
+func (im *importer) planNewRow(v ledger.View, in *admin.GrantRow, it *item) error {
+	if err := cmp.Or(checkNewRow(in), im.checkReferenceIsFree(v, in, it)); err != nil {
+		return err
+	}
+	omitted := []string{"per_payment_limit", "monthly_limit", "annual_limit", "as_of", "status"}
+	if it.Status.Final() {
+		omitted = append(omitted, "wallet_left")
+	}
+	values := describeChanges(listCorrectable(new(ledger.ImportRow)), listCorrectable(&it.ImportRow), omitted)
+	it.planned = &admin.GrantChange{
+		Key: it.Grant.Request.ID, Reference: in.ConsentReference,
+		Values: strings.TrimSuffix(fmt.Sprintf("%s - → %s, %s", newRow, it.Status, values), ", "),
+	}
+	return nil
+}
+
 // planCorrection gives an imported row its correction or its result, or returns a refusal. Other rows stay in progress.
 func (im *importer) planCorrection(v ledger.View, in *admin.GrantRow, it *item) error {
 	// The export of a grant that was made in the gateway has its ID as the reference.
@@ -165,8 +178,7 @@ func (im *importer) planCorrection(v ledger.View, in *admin.GrantRow, it *item) 
 	key := it.Grant.Request.ID
 	mark, err := v.ImportedRow(key)
 	if err != nil || mark == nil {
-		it.planned = &admin.GrantChange{Key: key, Reference: in.ConsentReference, Values: describeNewRow(&it.ImportRow)}
-		return cmp.Or(err, checkNewRow(in), im.checkReferenceIsFree(v, in, it))
+		return cmp.Or(err, im.planNewRow(v, in, it))
 	}
 	g, err := v.Grant(mark.GrantID)
 	if err != nil || g == nil && (mark.GrantID != "" || !it.IsOver(im.today) && !slices.Contains(in.Absent, "status")) {

@@ -245,7 +245,7 @@ func TestCorrectionKeepsWhatHappenedSince(t *testing.T) {
 		w.wantCorrection("rejected balance_insufficient", "", newRow(w.payer, w.mother, wallet("50000.00")))
 		w.wantCorrection("rejected conflict", "", newRow(w.payer, w.mother))
 		w.wantCorrection("corrected", "wallet_left 250.00", newRow(w.payer, w.mother, wallet("100.00"), annualLimit("9.00")))
-		w.wantAlarms("correction_excess 250.00")
+		w.wantAlarms("correction_incomplete 0.00, correction_excess 250.00")
 		w.wantAccount(w.payer, "balance 10000.00, held 400.00, quota 300.00")
 		_, _, err = there.Service.Cancel(ctx, w.newKey(), open.PaymentID)
 		w.must(err)
@@ -270,14 +270,13 @@ func TestApprovedCorrectionAppliesOnce(t *testing.T) {
 	})
 }
 
-// TestCorrectionAddsOnlyApprovedRows: a row that the dry run has rejected was not shown to the second operator.
+// TestCorrectionAddsOnlyApprovedRows: the second operator was shown only the first row.
 func TestCorrectionAddsOnlyApprovedRows(t *testing.T) {
 	inBothStores(t, func(w *world) {
-		late := regiontest.NewResident("110000", "张小雪", 5)
-		rows := []admin.GrantRow{newRow(w.payer, w.child, wallet("100.00")), newRow(w.second, late, wallet("200.00"))}
-		id := w.approveCorrection(rows...)
-		w.addPerson(late)
-		w.wait(time.Minute)
+		rows := []admin.GrantRow{
+			newRow(w.payer, w.child, wallet("100.00")), newRow(w.second, w.child, otherReference, wallet("200.00")),
+		}
+		id := w.approveCorrection(rows[0])
 		w.wantResults("imported,rejected forbidden", w.sendCorrection(id, rows...))
 		w.wantAlarms("correction_incomplete 0.00")
 		w.wantAccount(w.second, "balance 10000.00, held 0.00, quota 0.00")

@@ -90,7 +90,7 @@ func Import(ctx context.Context, s *service.Service, o *Order) (admin.GrantResul
 	for i := range im.items {
 		it := &im.items[i]
 		if o.Correct && o.ImportID == "" {
-			addPlan(it)
+			it.result.Key, it.result.Planned = it.Grant.Request.ID, it.planned
 		}
 		out.Results = append(out.Results, it.result)
 	}

@@ -80,14 +80,6 @@ func (im *importer) describeCorrected(it *item) {
 	}
 }
 
-// addPlan adds what the request for a correction's approval needs.
-func addPlan(it *item) {
-	it.result.Key = it.Grant.Request.ID
-	if it.result.State != admin.GrantRejected {
-		it.result.Planned = it.planned
-	}
-}
-
 // addExcess adds what the log has reported about an accepted row.
 func addExcess(it *item, p state.Part) {
 	if p.Refused != "" || p.Why == nil || it.IsPartial {

@@ -98,13 +98,19 @@ func (f *Finder) listPrefixes(payments bool) []string {
 	return prefixes
 }
 
-// mayHaveStatus is exact for a payment of this region. Only the visit region knows the status of another, but a debit
-// here shows that it was confirmed.
+// mayHaveStatus is exact for a payment of this region. Only the visit region knows the status of another, so that one
+// passes the filters that fit what has become of its money here.
 func (f *Finder) mayHaveStatus(id, status string) bool {
 	p, holds := f.readRecords(id)
-	if p != nil {
+	switch {
+	case p != nil:
 		return p.Status().String() == status
+	case slices.ContainsFunc(holds, func(h *ledger.HoldRecord) bool { return !h.State.Final() }):
+		return slices.Contains(openStatuses, status)
+	case slices.ContainsFunc(holds, func(h *ledger.HoldRecord) bool { return h.Captured > 0 }):
+		return status == client.PaymentCaptured
 	}
-	debited := slices.ContainsFunc(holds, func(h *ledger.HoldRecord) bool { return h.Captured > 0 })
-	return !debited || status == client.PaymentCapturing || status == client.PaymentCaptured
+	return !slices.Contains(openStatuses, status)
 }
+
+var openStatuses = []string{client.PaymentRequested, client.PaymentHeld, client.PaymentCapturing, client.PaymentReleasing}

@@ -16,11 +16,16 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
+// recurringAlarms are raised only when their cause arises anew.
+var recurringAlarms = []string{
+	ledger.AlarmLimitUncovered, ledger.AlarmGrantsEnding, ledger.AlarmCorrectionIncomplete, ledger.AlarmCorrectionPending,
+}
+
 // RaiseAlarm raises an alarm that has no peer and no amount.
 func (x *Tx) RaiseAlarm(what, id string) { x.RaiseMoneyAlarm(what, id, "", 0) }
 
 // RaiseMoneyAlarm raises an alarm about an amount, which is the total for that what and id so far. A resolved alarm
-// opens again only for a new event: the amount has grown, or a limit that was covered again is uncovered once more.
+// opens again only for a new event: the amount has grown, or the kind is one of recurringAlarms.
 func (x *Tx) RaiseMoneyAlarm(what, id string, peer federation.Region, amount money.Amount) {
 	x.Effects.Alarms = ledger.AppendOnce(x.Effects.Alarms, ledger.Alarm{What: what, ID: id})
 	if x.Format < ledger.FormatAlarms || !alarmkind.Find(what).Money {
@@ -28,8 +33,7 @@ func (x *Tx) RaiseMoneyAlarm(what, id string, peer federation.Region, amount mon
 	}
 	a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(what, id))
 	switch {
-	case a == nil, !a.IsOpen() &&
-		(amount > a.Amount || what == ledger.AlarmLimitUncovered || what == ledger.AlarmGrantsEnding):
+	case a == nil, !a.IsOpen() && (amount > a.Amount || slices.Contains(recurringAlarms, what)):
 		x.OpenAlarm(&ledger.AlarmRecord{What: what, ID: id, Peer: peer, Amount: amount})
 	case amount > a.Amount:
 		a.Amount = amount

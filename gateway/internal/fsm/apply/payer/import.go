@@ -33,6 +33,7 @@ func ApproveImport(x *journal.Tx, now time.Time, c *ledger.ApproveImport) state.
 	for _, key := range state.Keys(x.Txn, state.Key(state.KeyImport, ledger.PartImport), "", ledger.PageMax) {
 		if !state.Load[ledger.ImportRecord](x.State, state.KeyImport, key).IsValid(now) {
 			x.Delete(state.Key(state.KeyImport, key))
+			forgetPending(x, key[len(ledger.PartImport):])
 		}
 	}
 	x.Store(state.KeyImport, ledger.PartImport+c.ID, &ledger.ImportRecord{Order: *c, Approved: now})
@@ -43,8 +44,8 @@ func ApproveImport(x *journal.Tx, now time.Time, c *ledger.ApproveImport) state.
 			access.Attr("balance", sum.Balance.String()), access.Attr("second", c.Second)))
 		return state.Outcome{ID: c.ID}
 	}
-	if r := c.Correction; r != nil && r.Absent+r.Rejected > 0 {
-		x.RaiseAlarm(ledger.AlarmCorrectionIncomplete, c.ID)
+	if c.Correction != nil {
+		beginCorrection(x, c)
 	}
 	x.WriteAudit(now, access.AuditLine("grant_import_approved", c.By, c.ID, auditlog.ResultDone,
 		append(describeTotals(&sum), access.Attr("second", c.Second), access.Attr("platform", c.Platform))...))
@@ -85,8 +86,8 @@ func ImportGrants(x *journal.Tx, now time.Time, c *ledger.ImportGrants) state.Ou
 		out.Parts[i] = importRow(x, &c.Rows[i], run)
 		x.DeliverLocal(now)
 	}
-	if run.isReviewed() && slices.ContainsFunc(out.Parts, isRejected) {
-		x.RaiseAlarm(ledger.AlarmCorrectionIncomplete, c.ImportID)
+	if run.isReviewed() {
+		advanceCorrection(x, run, out.Parts)
 	}
 	if done := run.done; done.Rows > 0 || done.QuotaUsed > 0 || run.hasLowered {
 		x.WriteAudit(now, access.AuditLine("grants_imported", c.By, c.ImportID, auditlog.ResultDone,
@@ -102,21 +103,9 @@ type importRun struct {
 	approved   []string // as in ledger.ImportGrants
 	rules      *policy.Rules
 	done       ledger.ImportTotals
+	applied    int                     // rows that were imported or corrected
 	hasLowered bool                    // a row has replaced what it had left in a quota
 	planned    map[string]money.Amount // what the earlier rows of a dry run would add to each quota
-}
-
-func (r *importRun) isReviewed() bool { return r.order != nil && r.order.Correction != nil }
-
-// isRejected is false for a row that only waits.
-func isRejected(p state.Part) bool {
-	return p.Refused != "" && p.Refused != string(code.Timeout) && p.Refused != string(code.RegionRecovering)
-}
-
-func refuseUnapproved() error {
-	return code.RefuseWith(code.Forbidden, "",
-		"The approval does not cover this change. Run the command again to request another approval.",
-		"本次批准不包含该项变更。请再次执行命令，另行申请批准。")
 }
 
 func rejectRow(err error) state.Part {
@@ -136,8 +125,8 @@ func importRow(x *journal.Tx, row *ledger.ImportRow, run *importRun) state.Part 
 		return state.Part{Replay: true}
 	}
 	g, err := checkImport(x, row, rules)
-	if err == nil && !row.IsPartial && run.isReviewed() && !slices.Contains(run.approved, row.Grant.Request.ID) {
-		err = refuseUnapproved()
+	if run.isReviewed() && !slices.Contains(run.approved, row.Grant.Request.ID) {
+		return rejectUnapproved(row, err)
 	}
 	mark, isFinal := cmp.Or(earlier, new(ledger.ImportedRow)), err == nil && !row.IsPartial
 	mark.Values = row.Values
@@ -156,6 +145,7 @@ func importRow(x *journal.Tx, row *ledger.ImportRow, run *importRun) state.Part 
 	if order == nil || !isFinal {
 		return findQuotaExcess(x, row, row.QuotaUsed.Less(ledger.SumYears(mark.Spent))-forgotten, run).report()
 	}
+	run.applied++
 	done.Add(ledger.ImportTotals{Rows: 1, UsedYear: row.UsedYear})
 	if g != nil {
 		done.Add(ledger.ImportTotals{Open: 1, WalletLeft: g.Terms.Limit})

@@ -59,7 +59,7 @@ func correctRow(x *journal.Tx, in *ledger.RowCorrection, run *importRun) state.P
 	if run.order != nil && !slices.Contains(run.order.Changes, c.Change) && !slices.Contains(run.approved, key) {
 		return rejectRow(refuseUnapproved())
 	}
-	over := findGrantExcess(x, c)
+	over, overWallet := findGrantExcess(x, c), c.findWalletExcess()
 	if run.order == nil {
 		return append(over, findQuotaExcess(x, &c.New, c.addedToQuota(), run)...).report()
 	}
@@ -74,7 +74,8 @@ func correctRow(x *journal.Tx, in *ledger.RowCorrection, run *importRun) state.P
 	mark.Revision++
 	x.Store(state.KeyImport, ledger.PartImportedRow+key, mark)
 	over = append(over, findQuotaExcess(x, &c.New, 0, run)...)
-	raiseExcess(x, c, over)
+	raiseExcess(x, c, overWallet)
+	run.applied++
 	attrs := []auditlog.Attr{
 		access.Attr("import", run.id), access.Attr("second", run.order.Second), access.Attr("excess", over.String()),
 	}

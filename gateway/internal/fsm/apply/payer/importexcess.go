@@ -15,31 +15,17 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-// paidYear is the limit that a premium exceeds if the old system has paid it too.
-const paidYear = "paid_year"
-
 // excess lists limits, each with the amount that is used beyond it.
-type excess []overuse
-
-type overuse struct {
-	limit  string
-	amount money.Amount
-}
+type excess []string
 
 func (e excess) with(limit string, amount money.Amount) excess {
 	if amount <= 0 {
 		return e
 	}
-	return append(e, overuse{limit, amount})
+	return append(e, limit+" "+amount.String())
 }
 
-func (e excess) String() string {
-	var list []string
-	for _, o := range e {
-		list = append(list, o.limit+" "+o.amount.String())
-	}
-	return strings.Join(list, ", ")
-}
+func (e excess) String() string { return strings.Join(e, ", ") }
 
 // report returns the result of an accepted row.
 func (e excess) report() state.Part {
@@ -62,6 +48,9 @@ func findQuotaExcess(x *journal.Tx, row *ledger.ImportRow, planned money.Amount,
 	}
 	quota := run.rules.Terms("").Share.Of(money.Amount(c.PayerFacts.Account().InYear(year).Opening))
 	used := AmountUsed(x, ledger.YearUseKey(x.PersonNumber(&c.Payer), year)) + run.planned[payer]
+	if x.Format >= ledger.FormatBills && run.order != nil && used > quota {
+		raiseQuotaExcess(x, x.PersonNumber(&c.Payer), used-quota)
+	}
 	return excess{}.with(string(code.AnnualQuota), used-quota)
 }
 
@@ -77,7 +66,7 @@ func (c *correction) addedToQuota() money.Amount {
 // findGrantExcess is called before a correction is applied. It checks this year and this month.
 func findGrantExcess(x *journal.Tx, c *correction) excess {
 	g, today := c.grant, date.Of(x.Now)
-	over := excess{}.with(paidYear, sumPaidTwice(x, c))
+	over := excess{}.with("paid_year", sumPaidTwice(x, c))
 	if g == nil {
 		return over
 	}
@@ -98,10 +87,15 @@ func findGrantExcess(x *journal.Tx, c *correction) excess {
 	count(&c.New, 1)
 	t := c.mergeLimits()
 	over = over.with(monthlyLimit, month-cmp.Or(t.MonthlyLimit, month)).with(annualLimit, year-cmp.Or(t.AnnualLimit, year))
+	return over.with("wallet_left", c.findWalletExcess())
+}
+
+// findWalletExcess is called before a correction is applied.
+func (c *correction) findWalletExcess() money.Amount {
 	if c.continues {
-		return over.with("wallet_left", g.Reserve.Overdrawn-g.Reserve.Left-c.addedToWallet())
+		return c.grant.Reserve.Overdrawn - c.grant.Reserve.Left - c.addedToWallet()
 	}
-	return over.with("wallet_left", cmp.Or(c.replay, new(walletReplay)).excess)
+	return cmp.Or(c.replay, new(walletReplay)).excess
 }
 
 // sumPaidTwice returns what this region's mandates have paid for the years that a correction adds as paid.
@@ -120,28 +114,55 @@ func sumPaidTwice(x *journal.Tx, c *correction) money.Amount {
 	return sum
 }
 
+// sumPaidThrough returns what the gateway itself has paid under a grant in a calendar year.
+func sumPaidThrough(x *journal.Tx, g *ledger.GrantRecord, year int) money.Amount {
+	used := AmountUsed(x, ledger.GrantUseKey(g.ID, year))
+	if g.Origin != nil && g.Origin.Used.AsOf.Year() == year {
+		return used.Less(g.Origin.Used.Year)
+	}
+	return used
+}
+
 // raiseExcess raises an alarm for what the gateway has paid under a grant, but would not have paid with its corrected
-// row. It is called after the correction. What the old system has paid beyond a limit is not the gateway's debt.
-func raiseExcess(x *journal.Tx, c *correction, over excess) {
+// row. It is called after the correction, and checks every year and month since the import.
+func raiseExcess(x *journal.Tx, c *correction, wallet money.Amount) {
 	if x.Format < ledger.FormatBills || c.grant == nil {
 		return
 	}
-	imported := c.grant.Origin.Used
-	paid := -imported.Year
-	for year := imported.AsOf.Year(); year <= date.YearOf(x.Now); year++ {
-		paid += AmountUsed(x, ledger.GrantUseKey(c.grant.ID, year))
+	g := x.Grants.Get(c.grant.ID)
+	beyond := func(key string, limit money.Amount) money.Amount {
+		used := AmountUsed(x, key)
+		return used.Less(cmp.Or(limit, used))
 	}
-	var most money.Amount
-	for _, o := range over {
-		if o.limit != paidYear { // It has its own alarm.
-			most = max(most, o.amount)
+	var paid, overYears, overMonths money.Amount
+	for year := date.YearOf(g.CreatedAt); year <= date.YearOf(x.Now); year++ {
+		paid += sumPaidThrough(x, g, year)
+		overYears += beyond(ledger.GrantUseKey(g.ID, year), g.Terms.AnnualLimit)
+		for month := 1; month <= 12; month++ {
+			overMonths += beyond(ledger.MonthUseKey(g.ID, 100*year+month), g.Terms.MonthlyLimit)
 		}
 	}
-	if c.New.Status.Final() && !c.Old.Status.Final() {
-		most = paid
+	if !c.New.Status.Final() { // What the old system has paid beyond a limit is not the gateway's debt.
+		paid = min(paid, max(overYears, overMonths, wallet))
 	}
-	if amount := min(most, paid); amount > 0 {
-		x.RaiseMoneyAlarm(ledger.AlarmCorrectionExcess, c.grant.ID, "", amount)
+	if paid > 0 {
+		x.RaiseMoneyAlarm(ledger.AlarmCorrectionExcess, g.ID, "", paid)
+	}
+}
+
+// raiseQuotaExcess names the payer's grant under which the gateway has paid most this year, if it has paid anything.
+func raiseQuotaExcess(x *journal.Tx, payer string, over money.Amount) {
+	var all, most money.Amount
+	var named string
+	for _, id := range GrantIDsOf(x, state.KeyByPayer, payer, ledger.PageMax) {
+		paid := sumPaidThrough(x, x.Grants.Get(id), date.YearOf(x.Now))
+		all += paid
+		if paid > most {
+			most, named = paid, id
+		}
+	}
+	if all > 0 {
+		x.RaiseMoneyAlarm(ledger.AlarmCorrectionExcess, named, "", min(all, over))
 	}
 }
 
@@ -153,9 +174,11 @@ func raisePaidTwice(x *journal.Tx, beneficiary string, paid ledger.PaidYear) {
 	thisYear := date.YearOf(x.Now)
 	for year := thisYear - 1; year <= min(paid.Year, thisYear+1); year++ {
 		premium := ledger.PremiumKey(paid.Purpose, year, beneficiary)
+		sums := map[string]money.Amount{} // Several payers can share a payment.
 		for _, id := range x.View().ListUnder(ledger.KeyPremiumHold, premium, ledger.PageMax) {
 			if h := x.Holds.Get(id); h != nil && h.UsedAmount() > 0 {
-				x.RaiseMoneyAlarm(ledger.AlarmPremiumTwice, h.PaymentID, federation.Region(h.Origin), h.UsedAmount())
+				sums[h.PaymentID] += h.UsedAmount()
+				x.RaiseMoneyAlarm(ledger.AlarmPremiumTwice, h.PaymentID, federation.Region(h.Origin), sums[h.PaymentID])
 			}
 		}
 	}

@@ -9,6 +9,7 @@ export const alarmLabels = {
   hold_forgotten: { zh: "核心系统遗留冻结", en: "hold forgotten" },
   core_lacks: { zh: "核心系统缺失", en: "lost by the core system" },
   limit_uncovered: { zh: "虚拟额度冻结不足", en: "limit uncovered" },
+  correction_pending: { zh: "绑定更正尚未执行完", en: "correction pending" },
   correction_incomplete: { zh: "绑定更正不完整", en: "correction incomplete" },
   correction_excess: { zh: "更正后发现超额支付", en: "paid beyond a corrected grant" },
   grants_ending: { zh: "待终止的共济关系异常多", en: "grants ending" },
