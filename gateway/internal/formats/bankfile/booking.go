@@ -207,15 +207,16 @@ func (r *reader) readSerial(b *booking) string {
 	return serial
 }
 
-// ParseBuiltSerial returns the balance in the serial of a row for which the bank has given none. It is empty for a
-// serial number of the bank.
-func ParseBuiltSerial(day date.Date, serial string) string {
-	if !strings.HasPrefix(serial, day.String()+"T") {
-		return ""
+// ParseBuiltSerial returns the time, which may be empty, and the balance in the serial of a row for which the bank has
+// given none. Both are empty for a serial number of the bank.
+func ParseBuiltSerial(day date.Date, serial string) (string, string) {
+	rest, isBuilt := strings.CutPrefix(serial, day.String()+"T")
+	if !isBuilt {
+		return "", ""
 	}
-	_, rest, _ := strings.Cut(serial, "/")
+	clock, rest, _ := strings.Cut(rest, "/")
 	balance, _, _ := strings.Cut(rest, "#")
-	return balance
+	return clock, balance
 }
 
 var accountPart = regexp.MustCompile(`[A-Z]*[0-9*][0-9A-Z*]*`)

@@ -33,6 +33,8 @@ type BankEntry struct {
 	// The following fields exist from FormatBills on.
 	Own   string `record:"rare"` // the account that has the row, if it is known
 	Label string `record:"rare"` // the bank's word for the kind of row, such as 退汇
+	// Alias is the serial number that a later export has shown for an entry that was stored without one.
+	Alias string `record:"rare"`
 }
 
 // BankTransfer is what this region has ordered for a transfer, and what the bank has moved.
@@ -144,6 +146,8 @@ type BookBank struct {
 	Instructions       []Instruction // only in reversals of release 0.4.0
 	Alarms             []RaiseAlarm
 	Steps              []BankStep `record:"rare"`
+	// Noted has the IDs of those Entries that were known, and only get their Own, Label or Alias.
+	Noted []string `record:"rare"`
 }
 
 // KeepBankMarks stores verified marks that a peer has sent.

@@ -49,7 +49,7 @@ func sampleBankMarks() []ledger.BankMark {
 
 func sampleBankEntry() ledger.BankEntry {
 	return ledger.BankEntry{
-		"b-1", "serial", 1, true, 2, "622", "remark", "GJ", "why", true, true, 3, 1, []string{"b-0"}, "623", "退汇",
+		"b-1", "serial", 1, true, 2, "622", "remark", "GJ", "why", true, true, 3, 1, []string{"b-0"}, "623", "退汇", "alias",
 	}
 }
 
@@ -108,6 +108,7 @@ func sampleCenterCommands() []state.Command {
 			[]ledger.Instruction{sampleInstruction()},
 			[]ledger.RaiseAlarm{{ledger.AlarmBankDiffers, "b-1", "310000", 1}},
 			[]ledger.BankStep{{"return", "b-1", "GJ", 1, 2, 3, 4, true, true, true, "b-2"}},
+			[]string{"b-1"},
 		},
 		&ledger.KeepBankMarks{sampleBankMarks()},
 	}

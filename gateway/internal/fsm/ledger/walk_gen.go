@@ -1178,17 +1178,20 @@ func (r *BankEntry) Walk(c *record.Coder) {
 	c.Bool(&r.Accepted)
 	c.Bool(&r.Void)
 	record.Int(c, &r.Version)
-	if r.Rest != 0 || len(r.After) > 0 || r.Own != "" || r.Label != "" || c.IsReading() {
+	if r.Rest != 0 || len(r.After) > 0 || r.Own != "" || r.Label != "" || r.Alias != "" || c.IsReading() {
 		record.Int(c, &r.Rest)
 	}
-	if len(r.After) > 0 || r.Own != "" || r.Label != "" || c.IsReading() {
+	if len(r.After) > 0 || r.Own != "" || r.Label != "" || r.Alias != "" || c.IsReading() {
 		record.Strs(c, &r.After)
 	}
-	if r.Own != "" || r.Label != "" || c.IsReading() {
+	if r.Own != "" || r.Label != "" || r.Alias != "" || c.IsReading() {
 		record.Str(c, &r.Own)
 	}
-	if r.Label != "" || c.IsReading() {
+	if r.Label != "" || r.Alias != "" || c.IsReading() {
 		record.Str(c, &r.Label)
+	}
+	if r.Alias != "" || c.IsReading() {
+		record.Str(c, &r.Alias)
 	}
 }
 
@@ -1316,8 +1319,11 @@ func (r *BookBank) Walk(c *record.Coder) {
 	record.Int(c, &r.Until)
 	record.List(c, &r.Instructions)
 	record.List(c, &r.Alarms)
-	if len(r.Steps) > 0 || c.IsReading() {
+	if len(r.Steps) > 0 || len(r.Noted) > 0 || c.IsReading() {
 		record.List(c, &r.Steps)
+	}
+	if len(r.Noted) > 0 || c.IsReading() {
+		record.Strs(c, &r.Noted)
 	}
 }
 

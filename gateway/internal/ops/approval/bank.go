@@ -105,7 +105,7 @@ func describeRisks(book *bank.Book, s ledger.BankStep, e *ledger.BankEntry, t *l
 	add(s.Foreign && cancels, "Funding from a third party is no return.", "财政拨款不是退回。")
 	add(s.Fee > 0, "WARNING: ¥%s is recorded as the bank's fee, and so has not reached the payee.",
 		"注意：¥%s 记为银行手续费，视为收款方未收到。", s.Fee)
-	twin := cmp.Or(book.FindTwin(e), new(ledger.BankEntry))
+	twin := cmp.Or(append(book.ListTwins(e), new(ledger.BankEntry))...)
 	add(s.Repeated && twin.ID != "",
 		"WARNING: the entries %q and %q have the same day, amount and reference. If they are one row from two downloads, "+
 			"this counts it twice.", "注意：流水 %q 与 %q 的日期、金额和参考码均相同。如为同一笔的两次导出，批准将使其重复计入。", e.Serial, twin.Serial)
@@ -162,7 +162,7 @@ func beginBankSummary(c *ledger.BookBank, round string) *admin.ActSummary {
 		"已付足的划款经签名后通知对方，只能由两名操作员冲正。请先确认该文件来自银行且未经修改。"),
 		say("The statement has %d entries: %d are new, %d were matched before, and %d do not concern clearing.",
 			"共 %d 笔流水：新增 %d 笔，此前已匹配 %d 笔，与清算无关 %d 笔。",
-			c.Rows, len(c.Entries), c.Known, c.Other))
+			c.Rows, len(c.Entries)-len(c.Noted), c.Known, c.Other))
 }
 
 // The kinds of change in a request about bank entries. What cannot be undone comes first.
@@ -175,6 +175,7 @@ const (
 	changeRestore
 	changeOpen
 	changeOther
+	changeNoted
 )
 
 func listBankChanges() []changeKind {
@@ -187,11 +188,14 @@ func listBankChanges() []changeKind {
 		changeRestore:  {name: say("restore orders of", "恢复指令")},
 		changeOpen:     {name: say("list as open", "列为待处理")},
 		changeOther:    {name: say("take out as other business", "列为其他业务")},
+		changeNoted:    {name: say("only add details to known entries of", "仅为已有流水补充信息")},
 	}
 }
 
-func classifyEntry(e *ledger.BankEntry) int {
+func classifyEntry(c *ledger.BookBank, e *ledger.BankEntry) int {
 	switch {
+	case slices.Contains(c.Noted, e.ID):
+		return changeNoted
 	case e.Void:
 		return changeOther
 	case e.Transfer == "":
@@ -212,7 +216,7 @@ func describeSteps(
 	for i := range c.Entries {
 		e := &c.Entries[i]
 		if entries[e.ID] = e; len(c.Steps) == 0 {
-			kinds[classifyEntry(e)].add(e.Amount, describeEntry(e))
+			kinds[classifyEntry(c, e)].add(e.Amount, describeEntry(e))
 		} else if e.Why == bank.WhyRest && e.Rest > 0 {
 			rest := say("The entry %q stays open with ¥%s.", "流水 %q 尚余 ¥%s 待处理。", e.Serial, e.Rest)
 			facts[changeOpen] = append(facts[changeOpen], rest)
@@ -282,8 +286,9 @@ func (r Reader) summarizeBank(c *ledger.BookBank) (*admin.ActSummary, error) {
 	s := beginBankSummary(c, round)
 	s.Facts = slices.Concat(s.Facts, facts, sums, adviseKeep(book, c))
 	if len(kinds[changeCopy].items) > 0 {
-		s.Irreversible = say("By approving, you confirm that no copy of the payment list was paid, and that the bank holds "+
-			"none. Otherwise the money is paid twice. %s", "批准即确认付款清单的副本均未支付，也未提交给银行，否则将重复付款。%s", s.Irreversible)
+		s.Irreversible = say("By approving, you confirm that no copy of the payment list was paid or is with the bank, "+
+			"apart from debits that are already matched. Otherwise the money is paid twice. %s",
+			"批准即确认付款清单的副本均未支付，也未提交给银行（已匹配的扣款除外），否则将重复付款。%s", s.Irreversible)
 	}
 	if len(marks) > 0 {
 		return addItems(s, marks), err

@@ -18,11 +18,12 @@ type label struct{ word, meaning, suggests string }
 
 // An entry keeps the first of these words that its remark has. Any other text may name a person.
 var labels = []label{
+	{"退汇手续费", "fee for a return", admin.AsOther},
 	{"退汇", "returned transfer", admin.AsReturn},
-	{"退回", "sent back", admin.AsReturn},
+	{"退回", "sent back", ""},
 	{"退票", "rejected payment", admin.AsReturn},
 	{"冲正", "reversal", admin.AsReturn},
-	{"退款", "refund", admin.AsReturn},
+	{"退款", "refund", ""},
 	{"手续费", "fee", admin.AsOther},
 	{"拨款", "funding", admin.AsOther},
 	{"利息", "interest", admin.AsOther},
@@ -91,26 +92,29 @@ func (b *Book) explainEntry(e *ledger.BankEntry) []admin.Words {
 		all = append(all, say("It quotes %s.", "附言含参考码 %s。", e.Remark))
 	}
 	all = append(all, say("¥%s was not counted, because %s.", "¥%s 未计入，因为%s。", e.SumOpen(), ExplainWhy(e.Why)))
-	if twin := b.FindTwin(e); twin != nil {
-		all = append(all, say("The entry with the serial number %s has the same day, amount and reference. Ask the bank "+
-			"whether both are one row from two downloads.",
-			"流水号为 %s 的流水与其日期、金额和参考码相同。请向银行核实是否为同一笔的两次导出。", twin.Serial))
+	if twins := b.ListTwins(e); len(twins) > 0 {
+		all = append(all, say("%d entries have this day, amount and reference, such as the one with the serial number %s. "+
+			"Ask the bank how many such rows it has booked. If it has fewer, the rest are from a second download, and are "+
+			"other business.", "日期、金额和参考码与此相同的流水共有 %d 笔，例如流水号 %s。请向银行核实实际有几笔；多出的是重复导出，应认定为其他业务。",
+			len(twins)+1, twins[0].Serial))
 	}
 	return all
 }
 
-// namePaid says what an entry may pay: the transfers that it names, a list or a transfer with its amount, or else the
-// placeholder TARGET. It is empty if nothing with the entry's direction is unsettled.
+// namePaid says what an entry may pay: the transfers that it names, a list or a transfer with its amount, the only
+// transfer of its account, or else the placeholder TARGET. It is empty if nothing that fits the entry is unsettled.
 func (b *Book) namePaid(e *ledger.BankEntry, transfers []*ledger.OwnTransfer) string {
 	var named, fitting []string
 	var placeholder string
 	for _, t := range transfers {
 		switch {
-		case t.Incoming != e.Incoming || !t.IsPayable():
+		case t.Incoming != e.Incoming || !t.IsPayable() || !b.fitsAccount(t, e):
 		case names(e, t) && (e.Transfer != t.Reference || t.Book.SumAllocated() < t.Amount):
 			named = append(named, t.Reference)
 		case t.Amount-t.Book.SumAllocated() == e.SumOpen():
 			fitting = append(fitting, t.Reference)
+		case t.Book.SumAllocated() < t.Amount && placeholder == "" && b.isWithPeer(t, e):
+			placeholder = t.Reference
 		case t.Book.SumAllocated() < t.Amount:
 			placeholder = "TARGET"
 		}
@@ -119,6 +123,9 @@ func (b *Book) namePaid(e *ledger.BankEntry, transfers []*ledger.OwnTransfer) st
 		if list != "" && !e.Incoming && unpaid == e.SumOpen() && len(b.listOrders(list)) > 1 {
 			fitting = append(fitting, list)
 		}
+	}
+	if len(named) > len(strings.Fields(e.Remark)) { // A cut reference fits several.
+		return "TARGET"
 	}
 	if len(fitting) > 1 {
 		fitting = []string{"TARGET"}
@@ -143,27 +150,46 @@ func (b *Book) adviseReturn(e *ledger.BankEntry, p returnable) admin.BankAdvice 
 	return advice
 }
 
-// advise lists the possible decisions about an open entry, the likeliest first. paid has what the entry can return.
+// findReturned returns the payment that an entry may return. Its ID is the placeholder ORDER if several fit.
+func (b *Book) findReturned(e *ledger.BankEntry, paid []returnable) (returnable, bool) {
+	isLabeled := lookUpLabel(e.Label).suggests == admin.AsReturn && e.Remark == ""
+	fitting := slices.DeleteFunc(slices.Clone(paid), func(p returnable) bool {
+		return !b.mayReturn(e, p.of) && (!isLabeled || !b.fitsAccount(p.of, e))
+	})
+	if len(fitting) == 0 {
+		return returnable{}, false
+	}
+	first := fitting[0]
+	if len(fitting) > 1 && fitting[1].of != first.of && fitting[1].paid == first.paid && e.Remark == "" {
+		first.id = "ORDER"
+	}
+	return first, true
+}
+
+// advise lists the possible decisions about an open entry, the likeliest first. paid has what the entry can return. A
+// wrong return pays twice, and so does a payment that is taken for other business. In doubt, neither comes first.
 func (b *Book) advise(e *ledger.BankEntry, transfers []*ledger.OwnTransfer, paid []returnable) []admin.BankAdvice {
-	var all []admin.BankAdvice
-	suggested := lookUpLabel(e.Label).suggests
-	for _, p := range paid {
-		if suggested == admin.AsReturn && e.Remark == "" || b.mayReturn(e, p.of) {
-			all = append(all, b.adviseReturn(e, p))
-			break
-		}
+	other := []admin.BankAdvice{{As: admin.AsOther, Effect: say(
+		"Choose this for funding, a fee, other business, or a row that was matched before. No transfer changes.",
+		"如为财政拨款、手续费、其他业务或已匹配过的同一笔流水，请选此项。各笔划款均不受影响。")}}
+	var returns, payments []admin.BankAdvice
+	if p, found := b.findReturned(e, paid); found {
+		returns = append(returns, b.adviseReturn(e, p))
 	}
 	if of := b.namePaid(e, transfers); of != "" {
-		all = append(all, admin.BankAdvice{As: admin.AsPayment, Of: of, Effect: say(
+		payments = append(payments, admin.BankAdvice{As: admin.AsPayment, Of: of, Effect: say(
 			"Choose this if the money really moved between the regions for one or more transfers. It then counts as paid, "+
 				"and the payee must return any excess.",
 			"如该款项确为统筹区之间的一笔或多笔划款，请选此项。该金额将记为已结，多付的部分须由收款方退回。")})
 	}
-	other := admin.BankAdvice{As: admin.AsOther, Effect: say(
-		"Choose this for funding, a fee, other business, or a row that was matched before. No transfer changes.",
-		"如为财政拨款、手续费、其他业务或已匹配过的同一笔流水，请选此项。各笔划款均不受影响。")}
-	if suggested == admin.AsOther || suggested == "" && e.Why == WhyAccount && e.Account != "" || e.Why == WhyRest {
-		return append([]admin.BankAdvice{other}, all...)
+	suggested, twins := lookUpLabel(e.Label).suggests, b.ListTwins(e)
+	isMember := b.isAccountOf(e.Account, slices.Collect(maps.Keys(b.accounts))...)
+	isStranger := !isMember && e.Account != ""
+	switch {
+	case e.Why == WhyRest, suggested == admin.AsOther && !isMember,
+		suggested == "" && isStranger && (e.Why == WhyAccount || len(returns) > 0),
+		len(returns) > 0 && len(twins) > 0 && twins[0].Transfer != "":
+		return slices.Concat(other, returns, payments)
 	}
-	return append(all, other)
+	return slices.Concat(returns, payments, other)
 }

@@ -64,7 +64,7 @@ func (m *matching) findKnownRows() {
 func (m *matching) listStored(like likeness, isBuilt bool) []*ledger.BankEntry {
 	stored := slices.DeleteFunc(slices.Clone(m.alike[like]), func(e *ledger.BankEntry) bool {
 		isOwn := !m.hasSeveral || m.account != "" && e.Own == m.account
-		return !isOwn || e.Void && e.Why == WhyRepeated || (bankfile.ParseBuiltSerial(e.Day, e.Serial) != "") != isBuilt
+		return !isOwn || e.Void && e.Why == WhyRepeated || hasBuiltSerial(e) != isBuilt
 	})
 	slices.SortStableFunc(stored, func(x, y *ledger.BankEntry) int { return cmp.Compare(x.Serial, y.Serial) })
 	return stored
@@ -90,23 +90,48 @@ func (m *matching) pairRows(rows []*bankfile.Entry, stored []*ledger.BankEntry) 
 	}
 }
 
-func hasSameSerial(row *bankfile.Entry, e *ledger.BankEntry) bool { return row.Serial == e.Serial }
-
-// mayBeSameRow is false for two serial numbers of the bank, and for two balances that differ.
-func mayBeSameRow(row *bankfile.Entry, e *ledger.BankEntry) bool {
-	shown, stored := bankfile.ParseBuiltSerial(row.Day, row.Serial), bankfile.ParseBuiltSerial(e.Day, e.Serial)
-	if shown == "" || stored == "" {
-		return shown != stored
-	}
-	return shown == stored
+func hasBuiltSerial(e *ledger.BankEntry) bool {
+	_, balance := bankfile.ParseBuiltSerial(e.Day, e.Serial)
+	return balance != ""
 }
 
-// FindTwin returns another entry that an export with other serial numbers could have made of the same row, or nil.
-func (b *Book) FindTwin(e *ledger.BankEntry) *ledger.BankEntry {
-	for _, other := range b.alike[makeLikeness(e)] {
-		if other.ID != e.ID && !differ(other.Account, e.Account) && !differ(other.Own, e.Own) {
-			return other
-		}
+func hasSameSerial(row *bankfile.Entry, e *ledger.BankEntry) bool {
+	return row.Serial == e.Serial || row.Serial == e.Alias
+}
+
+// mayBeSameRow is false for two serial numbers of the bank, and for two balances or times that differ. A return and its
+// repayment leave the balance of the first debit.
+func mayBeSameRow(row *bankfile.Entry, e *ledger.BankEntry) bool {
+	rowClock, rowBalance := bankfile.ParseBuiltSerial(row.Day, row.Serial)
+	clock, balance := bankfile.ParseBuiltSerial(e.Day, e.Serial)
+	switch {
+	case rowBalance == "":
+		return balance != "" && e.Alias == ""
+	case balance == "":
+		return true
 	}
-	return nil
+	return rowBalance == balance && (rowClock == clock || rowClock == "" || clock == "")
+}
+
+// noteDetails adds what a row says about its entry, and reports whether a stored entry lacks any of it.
+func (m *matching) noteDetails(e *ledger.BankEntry, row *bankfile.Entry) bool {
+	if m.in.Format < ledger.FormatBills {
+		return false
+	}
+	before := *e
+	e.Own, e.Label = cmp.Or(e.Own, m.account), cmp.Or(e.Label, lookUpLabel(row.Remark).word)
+	if hasBuiltSerial(e) && !hasBuiltSerial(&ledger.BankEntry{Day: row.Day, Serial: row.Serial}) {
+		e.Alias = row.Serial
+	}
+	return e.Alias != before.Alias || e.Own != before.Own && m.hasSeveral || e.Label != before.Label && e.SumOpen() > 0
+}
+
+// ListTwins returns the other entries that an export with other serial numbers could have made of the same row. Those
+// that already count come first.
+func (b *Book) ListTwins(e *ledger.BankEntry) []*ledger.BankEntry {
+	twins := slices.DeleteFunc(slices.Clone(b.alike[makeLikeness(e)]), func(other *ledger.BankEntry) bool {
+		return other.ID == e.ID || differ(other.Account, e.Account) || differ(other.Own, e.Own)
+	})
+	slices.SortStableFunc(twins, func(x, y *ledger.BankEntry) int { return cmp.Compare(y.Transfer, x.Transfer) })
+	return twins
 }

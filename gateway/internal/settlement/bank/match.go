@@ -192,6 +192,9 @@ func (m *matching) findID(row *bankfile.Entry, whole []string) string {
 
 func (m *matching) addRow(row *bankfile.Entry, keep bool) error {
 	whole, cut := m.findReferences(row.Remark)
+	if keep { // The clerk says that the row is missing, so a person decides.
+		delete(m.known, row.Row)
+	}
 	id := m.findID(row, whole)
 	e := cmp.Or(m.entries[id], &ledger.BankEntry{
 		ID: id, Serial: row.Serial, Day: row.Day, Incoming: row.Incoming, Amount: row.Amount, Account: row.Account,
@@ -207,10 +210,12 @@ func (m *matching) addRow(row *bankfile.Entry, keep bool) error {
 			"第 %d 行：流水 %s 已出现在第 %d 行，请重新导出对账单。", row.Row, row.Serial, first)
 	}
 	e.Account = cmp.Or(row.Account, e.Account)
-	if m.in.Format >= ledger.FormatBills {
-		e.Own, e.Label = cmp.Or(e.Own, m.account), cmp.Or(e.Label, lookUpLabel(row.Remark).word)
+	hasDetails := m.noteDetails(e, row)
+	m.matchEntry(e)
+	if hasDetails && !m.changed[e.ID] {
+		m.changed[e.ID], m.c.Noted = true, append(m.c.Noted, e.ID)
 	}
-	if m.matchEntry(e); len(m.changed) > EntriesMax {
+	if len(m.changed) > EntriesMax {
 		return reject("Row %d: the statement has more than %d new entries about clearing. Export a shorter period.",
 			"第 %d 行：对账单中与清算有关的新流水超过 %d 笔，请缩短导出期间。", row.Row, EntriesMax)
 	}
@@ -229,6 +234,10 @@ func (m *matching) matchEntry(e *ledger.BankEntry) {
 	if m.entries[e.ID] == nil {
 		m.addEntry(e)
 		m.changed[e.ID], e.Why = true, why
+		// This stops each waiting request about the transfer, because its approver would not know of the entry.
+		if m.in.Format >= ledger.FormatBills && m.transfers[e.Remark] != nil {
+			m.touched[e.Remark] = true
+		}
 	}
 	if t != nil && !e.Void && e.Why != WhyReversed {
 		m.pay(t, e, e.Amount, findUnpaid(t, e.Amount))

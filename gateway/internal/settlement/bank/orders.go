@@ -45,7 +45,16 @@ func (b *Book) nameGap(t *ledger.OwnTransfer) string {
 // isInDoubt reports whether the bank may have orders of which this region has no record. No statement can rule that
 // out, because an order may be pending, part of a batch, or on another account.
 func (b *Book) isInDoubt(t *ledger.OwnTransfer) bool {
-	return !t.Incoming && (t.Book.Doubt || t.Book.Cleared != b.nameGap(t) || b.in.History.InRecovery())
+	return !t.Incoming &&
+		(t.Book.Doubt || t.Book.Cleared != b.nameGap(t) || b.in.History.InRecovery() || hasOlderReturn(t))
+}
+
+// hasOlderReturn reports whether the last order has been returned without a word about its copies, as in release 0.5.0.
+func hasOlderReturn(t *ledger.OwnTransfer) bool {
+	last := len(t.Book.Orders)
+	isReturn := func(a ledger.Allocation) bool { return a.Order == last && a.Amount < 0 }
+	return last > 0 && t.Book.Waived == 0 && t.Book.Orders[last-1].List != "" && t.Book.Orders[last-1].Prints == 0 &&
+		slices.ContainsFunc(t.Book.Allocations, isReturn)
 }
 
 // MayHaveCopy reports whether one of a transfer's orders has been on a copy. That cannot be ruled out for a list that
@@ -160,10 +169,14 @@ func (b *Book) listAmounts(t *ledger.OwnTransfer) []money.Amount {
 	return amounts
 }
 
-// mayHavePaid reports whether an entry is an open debit with a transfer's reference or exactly one of its amounts.
+// mayHavePaid reports whether an entry is an open debit with a transfer's reference, its payee's account, or exactly
+// one of its amounts.
 func (b *Book) mayHavePaid(e *ledger.BankEntry, t *ledger.OwnTransfer) bool {
-	return !e.Incoming && e.SumOpen() > 0 &&
-		(names(e, t) || slices.Contains(b.listAmounts(t), e.SumOpen()) && e.Day >= date.Of(t.Of.At))
+	if e.Incoming || e.SumOpen() == 0 {
+		return false
+	}
+	fits := slices.Contains(b.listAmounts(t), e.SumOpen()) || e.Remark == "" && b.isWithPeer(t, e)
+	return names(e, t) || fits && e.Day >= date.Of(t.Of.At)
 }
 
 // findOpenDebit returns the ID of an open entry that may have paid a transfer, or nothing.

@@ -106,7 +106,12 @@ func (k *booking) reverseEntry(e *ledger.BankEntry) error {
 func (b *Book) mayReturn(e *ledger.BankEntry, t *ledger.OwnTransfer) bool {
 	return slices.ContainsFunc(b.listReturnable(t, e), func(p returnable) bool {
 		return names(e, t) || e.Remark == "" && e.SumOpen() == p.paid && (p.listed || b.isWithPeer(t, e))
-	}) && (b.isWithPeer(t, e) || !b.isAccountOf(e.Account, slices.Collect(maps.Keys(b.accounts))...))
+	}) && b.fitsAccount(t, e)
+}
+
+// fitsAccount is false if an entry has the account of a member that is not a transfer's other region.
+func (b *Book) fitsAccount(t *ledger.OwnTransfer, e *ledger.BankEntry) bool {
+	return b.isWithPeer(t, e) || !b.isAccountOf(e.Account, slices.Collect(maps.Keys(b.accounts))...)
 }
 
 // listCancellations lists the decisions that reversing a transfer can mean.

@@ -36,18 +36,18 @@ var steps = []step{
 		"有划款的指令超过其金额。请通知银行停止执行未付的指令，再用 gateway clearing assign 将其取消。",
 	},
 	{
-		"instruct",
-		hasTransfer(func(x admin.ClearingTransfer) bool { return x.Listable != "" }),
-		"Run gateway clearing instruct --out FILE, and pay the list.",
-		"请执行 gateway clearing instruct --out FILE，并按清单付款。",
-	},
-	{
 		"decide",
 		func(s *admin.Clearing) bool {
 			return len(s.Unidentified) > 0
 		},
 		"Ask the bank what each open entry is. Record that with gateway clearing assign, or on the Money page.",
 		"请向银行核实每笔待处理流水，然后用 gateway clearing assign 或在“资金”页面登记其性质。",
+	},
+	{
+		"instruct",
+		hasTransfer(func(x admin.ClearingTransfer) bool { return x.Listable != "" }),
+		"Run gateway clearing instruct --out FILE, and pay the list.",
+		"请执行 gateway clearing instruct --out FILE，并按清单付款。",
 	},
 	{
 		"copied",

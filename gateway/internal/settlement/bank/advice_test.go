@@ -1,6 +1,6 @@
 package bank_test
 
-// This file has the findings of the second review. Each test fails.
+// This file has a clerk who follows the advice and the next step, and whose downloads resemble each other.
 
 import (
 	"fmt"
@@ -198,7 +198,7 @@ func TestOpenDebitToThePayeeComesBeforeTheList(t *testing.T) {
 	})
 }
 
-// TestPaidCopyOfAPartFreesTheRest: nobody can truthfully confirm that no copy was paid.
+// TestPaidCopyOfAPartFreesTheRest: the approvers confirm only that no other copy was paid.
 func TestPaidCopyOfAPartFreesTheRest(t *testing.T) {
 	t.Parallel()
 	countrytest.WithCenter(t, five, func(w *countrytest.Country) {
@@ -213,7 +213,8 @@ func TestPaidCopyOfAPartFreesTheRest(t *testing.T) {
 		w.Must(w.Decide(beijing, "3", admin.AsReturn, p.Order))
 		w.Must(w.Decide(beijing, "4", admin.AsPayment, p.Reference))
 		w.Must(w.Match(beijing, beijing, entry("5", xiamen, 300_00, w.FindTransfer(beijing, xiamen).Reference)))
-		w.T.Log(w.ReadStatement(beijing).NextStep)
+		w.WantList(beijing, "")
+		w.Must(w.Decide(beijing, p.Reference+"-0", admin.AsCancel))
 		w.WantList(beijing, "300.00")
 	})
 }
