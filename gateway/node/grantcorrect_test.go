@@ -120,8 +120,9 @@ func (d *importDesk) checkCorrectionSummary(id string) {
 	s := shown.Summary
 	for i, want := range []string{
 		"Grants that end permanently: 20", "Limits that are removed: 50", "Wallets that rise: 2, by ¥15.00 in all",
-		"New rows, and their wallets: 1, by ¥10.00 in all", "Used amounts of the year that rise: 1028, by ¥2057.00 in all",
+		"New rows, whose wallets rise from zero: 1, by ¥10.00 in all", "Used amounts of the year that rise: 1028, by ¥2057.00 in all",
 		"Used annual quotas that rise: 1028, by ¥2057.00 in all", "Corrected rows in all: 1099",
+		"All changes of wallets, up or down: ¥25.00",
 		"WARNING: imported grants that this file lacks: 1, including CN-7.",
 	} {
 		if !strings.HasPrefix(s.Facts[i].EN, want) {
@@ -129,7 +130,7 @@ func (d *importDesk) checkCorrectionSummary(id string) {
 		}
 	}
 	for at, want := range map[int]string{
-		19: "CN-519：年度限额 100.00 → 无，绑定状态 有效 → 已终止", 20: "CN-400：年度限额 100.00 → 无",
+		19: "CN-519：绑定状态 有效 → 已终止，年度限额 100.00 → 无", 20: "CN-400：年度限额 100.00 → 无",
 		70: "CN-900：钱包余额 10.00 → 19.00", 71: "CN-600：钱包余额 10.00 → 16.00",
 	} {
 		if s.Items[at].ZH != want {

@@ -82,13 +82,22 @@ func TestOneApprovalMovesAWallet(t *testing.T) {
 	f.run(correctFile, final, nil, "")
 }
 
+// TestRequestWarnsOfAnExcess: the old system has paid more than the right limit.
+func TestRequestWarnsOfAnExcess(t *testing.T) {
+	t.Parallel()
+	f := newFamilyDesk(t)
+	f.importApproved(f.file("active,100.00,10.00,0.00"))
+	f.approvePrinted(f.run(correctFile, f.file("active,50.00,10.00,60.00"), command.ErrWaits, "waits"),
+		"1 rows have already paid beyond their new limits")
+}
+
 // TestRequestShowsNoWalletOfAnEndedRow: a new row that has ended gets no grant and no wallet.
 func TestRequestShowsNoWalletOfAnEndedRow(t *testing.T) {
 	t.Parallel()
 	f := newFamilyDesk(t)
 	f.importApproved(f.file("active,100.00,10.00,0.00"))
 	out := f.run(correctFile, f.file("active,100.00,10.00,0.00", "ended,100.00,900.00,0.00"), command.ErrWaits, "waits")
-	if strings.Contains(out, "their wallets: 1, by ¥900.00") {
+	if strings.Contains(out, "¥900.00") || !strings.Contains(out, "New rows") {
 		t.Errorf("no wallet is made, but the request says:\n%s", out)
 	}
 }

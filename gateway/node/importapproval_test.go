@@ -186,7 +186,8 @@ func (d *importDesk) importInstitutions() {
 	d.run("institutions list", "", nil, "0 in the table")
 	d.run(line, add+"H2,乙医院,医院,门诊,新增\n", command.ErrWaits, "waits")
 	d.run(line, add, nil, "新增: 1")
-	d.approvePrinted(d.run(line, remove, command.ErrWaits, "waits"), "removed 1")
+	d.approvePrinted(d.run(line, head+"H1,丙医院,医院,门诊,新增\n", command.ErrWaits, "waits"), `… → "丙医院"`)
+	d.approvePrinted(d.run(line, remove, command.ErrWaits, "waits"), "removed 1", `H1: - "甲医院"`)
 	d.run(line, remove, nil, "删除: 1")
 	d.run(line, remove, nil, "删除: 0")
 	d.run(line, add, command.ErrWaits, "waits") // The first approval cannot undo the removal.

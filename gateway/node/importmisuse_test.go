@@ -50,7 +50,7 @@ func TestApprovedInstitutionsAreThoseShown(t *testing.T) {
 	importList(first)
 	waiting := d.run(line, head+first+second, command.ErrWaits, "waits")
 	importList("H1,,,,删除\n")
-	d.approvePrinted(waiting, "added 1, changed 0, removed 0", `H2: + "乙医院"`)
+	d.approvePrinted(waiting, "removed 0, changed 0, added 1", `H2: + "乙医院"`)
 	entry := func(code, name string) admin.Institution {
 		return admin.Institution{Code: code, Name: name, Kind: "hospital", Purposes: []string{"outpatient"}}
 	}

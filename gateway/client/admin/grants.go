@@ -61,9 +61,10 @@ type GrantImport struct {
 	Review *GrantReview `json:"review,omitempty"`
 }
 
-// GrantReview counts what a correction leaves as it is.
+// GrantReview counts what the dry run of a correction has found besides its changes.
 type GrantReview struct {
 	Rejected       int      `json:"rejected"`                  // rows
+	Exceeding      int      `json:"exceeding"`                 // rows with an Excess
 	Absent         int      `json:"absent"`                    // imported grants in force that the file lacks
 	AbsentExamples []string `json:"absent_examples,omitempty"` // up to 20 references
 }

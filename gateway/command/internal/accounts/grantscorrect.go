@@ -19,16 +19,20 @@ const absentShown = 20
 
 // correctionPlan is what the dry run of a correction has found.
 type correctionPlan struct {
-	changes  [][]admin.GrantChange // of each part
-	isLive   []bool                // whether the part has a change that is not rejected
-	rejected int
-	absent   []admin.ImportedGrant
+	changes   [][]admin.GrantChange // of each part
+	isLive    []bool                // whether the part has a change that is not rejected
+	rejected  int
+	exceeding int
+	absent    []admin.ImportedGrant
 }
 
 func (c *correctionPlan) add(part int, r *admin.GrantResult) {
 	isRejected := r.State == admin.GrantRejected
 	if isRejected {
 		c.rejected++
+	}
+	if r.Excess != "" {
+		c.exceeding++
 	}
 	if r.Planned != nil {
 		c.changes[part] = append(c.changes[part], *r.Planned)
@@ -84,7 +88,7 @@ func (s *grantSender) findAbsent(ctx context.Context, inFile map[string]bool) er
 }
 
 func (c *correctionPlan) summarize() *admin.GrantReview {
-	r := &admin.GrantReview{Rejected: c.rejected, Absent: len(c.absent)}
+	r := &admin.GrantReview{Rejected: c.rejected, Exceeding: c.exceeding, Absent: len(c.absent)}
 	for _, g := range c.absent[:min(len(c.absent), absentShown)] {
 		r.AbsentExamples = append(r.AbsentExamples, g.Reference)
 	}

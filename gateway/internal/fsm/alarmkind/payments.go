@@ -201,9 +201,9 @@ var paymentKinds = []Kind{
 				"quota, or under a binding that has ended.",
 			"按原系统的数据，网关在该授权下的支付超出了限额、钱包余额或共济人的年度额度，或其绑定已经解除。"),
 		Action: say(
-			"Inform the payer. If the payer does not accept the payments, have the institutions refund them, and "+
-				"charge the patient instead.",
-			"请告知共济人。共济人不认可这些支付的，请定点机构办理退费，改由患者支付。"),
+			"The grant's line in the import's result file has its consent reference. Find the payer by it, and their "+
+				"payments on the console's page Citizen. If the payer does not accept them, have the institutions refund them.",
+			"请在导入的结果文件中按授权编号查到承诺书编号，据此找到共济人，再到控制台“参保人”页面查看其支付。共济人不认可的，请定点机构办理退费。"),
 		Notes: say(
 			"The amount is the largest excess over one limit. For an ended binding, it is all that the gateway has "+
 				"paid under it, also before its end. A quota is checked only for the present benefit year, and "+

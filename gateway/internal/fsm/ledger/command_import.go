@@ -37,6 +37,7 @@ type ReviewedCorrection struct {
 	Rows     int // that it corrects or adds
 	// The rest is what the requester reports, because the node never sees the whole file at once.
 	Rejected       int      // rows
+	Exceeding      int      // rows that have used more than their new values allow
 	Absent         int      // imported grants in force that the file lacks
 	AbsentExamples []string // references
 }

@@ -41,7 +41,7 @@ func sampleImport() ledger.ApproveImport {
 			[]string{"digest"},
 			[]ledger.ChangeSum{{"limit_raised", 1, 2}},
 			[]ledger.ImportChange{{"key", "CN-7", "values"}},
-			2, 3, 4,
+			2, 3, 5, 4,
 			[]string{"CN-8"},
 		},
 	}

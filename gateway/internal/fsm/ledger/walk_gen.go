@@ -473,6 +473,7 @@ func (r *ReviewedCorrection) Walk(c *record.Coder) {
 	record.List(c, &r.Examples)
 	record.Int(c, &r.Rows)
 	record.Int(c, &r.Rejected)
+	record.Int(c, &r.Exceeding)
 	record.Int(c, &r.Absent)
 	record.Strs(c, &r.AbsentExamples)
 }

@@ -83,11 +83,13 @@ func (s *Server) addCorrection(q *http.Request, in *admin.GrantImport, c *ledger
 func (s *Server) readReview(in *admin.GrantImport) (*ledger.ReviewedCorrection, error) {
 	r := in.Review
 	isUnfit := func(reference string) bool { return isUnfitChange(admin.GrantChange{Reference: reference}) }
-	if min(r.Absent, r.Rejected) < 0 || len(r.AbsentExamples) > absentExamplesMax ||
+	if min(r.Absent, r.Rejected, r.Exceeding) < 0 || len(r.AbsentExamples) > absentExamplesMax ||
 		slices.ContainsFunc(r.AbsentExamples, isUnfit) {
 		return nil, refuseChanges()
 	}
-	out := &ledger.ReviewedCorrection{Rejected: r.Rejected, Absent: r.Absent, AbsentExamples: r.AbsentExamples}
+	out := &ledger.ReviewedCorrection{
+		Rejected: r.Rejected, Exceeding: r.Exceeding, Absent: r.Absent, AbsentExamples: r.AbsentExamples,
+	}
 	var sums []admin.GrantChangeSum
 	var examples []admin.GrantChange
 	for _, p := range in.Parts {

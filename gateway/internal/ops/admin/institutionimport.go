@@ -6,6 +6,7 @@ package admin
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -27,6 +28,8 @@ const (
 	auditedBatch = 50
 	// For a larger import, the audit log has each batch's size and its first and last code.
 	auditedMax = 2000
+	// The changes in an approval request, with their old and new values, must fit in one log entry.
+	institutionsShown = 500
 )
 
 // institutionPlan is the difference between an import and the table.
@@ -36,6 +39,13 @@ type institutionPlan struct {
 	put    []ledger.InstitutionRecord
 	remove []string
 	part   ledger.ImportPart // for the approval request
+	// The approval request lists them in this order.
+	removals, changes, additions []ledger.ImportChange
+}
+
+func describeInstitution(d *policy.Designation) string {
+	x := institutionfile.Document(d)
+	return fmt.Sprintf("%q, %s, %s, %s…%s", x.Name, x.Kind, strings.Join(x.Purposes, " "), x.ValidFrom, x.ValidUntil)
 }
 
 func (s *Server) checkInstitutions(w http.ResponseWriter, q *http.Request) (any, error) {
@@ -72,14 +82,8 @@ func (s *Server) requestInstitutions(ctx context.Context, p *institutionPlan) (*
 	c := &ledger.ApproveImport{ID: ledger.ListInstitutions, Parts: []ledger.ImportPart{p.part}, List: &ledger.ImportedList{
 		Kind: ledger.ListInstitutions, Digest: p.Digest, Added: p.Added, Changed: p.Changed, Removed: p.Removed,
 	}}
-	for _, id := range p.remove[:min(len(p.remove), ledger.ImportChangesMax)] {
-		c.Changes = append(c.Changes, ledger.ImportChange{Reference: id, Values: "-"})
-	}
-	for _, r := range p.put[:min(len(p.put), ledger.ImportChangesMax-len(c.Changes))] {
-		x := institutionfile.Document(r.Designation())
-		c.Changes = append(c.Changes, ledger.ImportChange{Reference: x.Code, Values: fmt.Sprintf("+ %q, %s, %s, %s…%s",
-			x.Name, x.Kind, strings.Join(x.Purposes, " "), x.ValidFrom, x.ValidUntil)})
-	}
+	c.Changes = slices.Concat(p.removals, p.changes, p.additions)
+	c.Changes = c.Changes[:min(len(c.Changes), institutionsShown)]
 	return s.requestList(ctx, "/admin/v1/institutions", c)
 }
 
@@ -205,10 +209,14 @@ func (p *institutionPlan) compare(stored, wanted *policy.Designation) {
 	switch {
 	case wanted == nil:
 		p.remove = append(p.remove, stored.Code)
+		p.removals = append(p.removals, ledger.ImportChange{Reference: stored.Code, Values: "- " + describeInstitution(stored)})
 	case wanted.Equal(stored):
 		p.Unchanged++
 	default:
 		p.Changed++
+		p.changes = append(p.changes, ledger.ImportChange{
+			Reference: stored.Code, Values: describeInstitution(stored) + " → " + describeInstitution(wanted),
+		})
 		p.put = append(p.put, ledger.NewInstitutionRecord(wanted))
 	}
 }
@@ -216,15 +224,16 @@ func (p *institutionPlan) compare(stored, wanted *policy.Designation) {
 // finish plans the entries that the table does not have, and completes the counts.
 func (p *institutionPlan) finish(unknown map[string]*policy.Designation, rules *policy.Rules) {
 	p.Absent, p.StillInRules = []string{}, []string{}
-	for id, d := range unknown {
+	for _, id := range slices.Sorted(maps.Keys(unknown)) {
+		d := unknown[id]
 		if d == nil {
 			p.Absent = append(p.Absent, id)
 			continue
 		}
 		p.Added++
+		p.additions = append(p.additions, ledger.ImportChange{Reference: id, Values: "+ " + describeInstitution(d)})
 		p.put = append(p.put, ledger.NewInstitutionRecord(d))
 	}
-	slices.Sort(p.Absent)
 	slices.SortFunc(p.put, func(a, b ledger.InstitutionRecord) int { return strings.Compare(a.Code, b.Code) })
 	for _, id := range slices.Concat(p.remove, p.Absent) {
 		if _, listed := rules.Institution(id); listed {

@@ -33,7 +33,7 @@ func summarizeImport(c *ledger.ApproveImport) *admin.ActSummary {
 // describeFile gives the control totals, which the second operator compares with those of the old system.
 func describeFile(c *ledger.ApproveImport) []admin.Words {
 	t := c.SumParts()
-	manager := say("Any platform that may manage grants can change or revoke them", "任何有授权权限的平台均可变更或撤销这些授权")
+	manager := say("Any platform that may manage grants can change or revoke them", "凡可管理授权的平台均可变更或撤销这些授权")
 	if c.Platform != "" {
 		manager = say("The platform %s manages these grants", "由平台 %s 管理这些授权", c.Platform)
 	}
@@ -73,23 +73,27 @@ func summarizeGrantChanges(c *ledger.ApproveImport) *admin.ActSummary {
 		s.Facts, of[sum.Kind] = append(s.Facts, say("%s", "%s", grantimport.DescribeSum(sum))), sum
 	}
 	ended, added, corrected := of[grantimport.KindEnded], of[grantimport.KindAdded], of[grantimport.KindCorrected]
-	s.Title = say("correct imported bindings (grants that end: %d, corrected: %d, rows in the file: %d)",
-		"更正已导入的绑定（终止 %d 个授权，更正 %d 行，文件共 %d 行）", ended.Count, corrected.Count, c.SumParts().Rows)
-	s.Irreversible = say("A grant that ends cannot be revived. The new values apply immediately, and payments under "+
-		"them are not undone. Limits that a payer has set stay, and so do grants that have already ended, "+
+	s.Title = say("correct imported bindings (grants that end: %d, limits removed: %d, raised: %d, corrected: %d, "+
+		"rows in the file: %d)", "更正已导入的绑定（终止 %d 个授权，取消 %d 项限额，调高 %d 项限额，更正 %d 行，文件共 %d 行）",
+		ended.Count, of[grantimport.KindLimitRemoved].Count, of[grantimport.KindLimitRaised].Count, corrected.Count,
+		c.SumParts().Rows)
+	s.Irreversible = say("A grant that ends cannot be revived. Payments under the new values "+
+		"are not undone. Limits that a payer has set stay, and so do grants that have already ended, "+
 		"although their rows are counted.",
-		"被终止的授权无法恢复。新数据立即生效，按其完成的支付不会撤销。共济人自行设定的限额和已经终止的授权不变，但这些行也计入统计。")
+		"被终止的授权无法恢复。按新数据完成的支付不会撤销。共济人自行设定的限额和已经终止的授权不变，但这些行也计入统计。")
 	s.Count = corrected.Count + added.Count
 	moved := of[grantimport.KindWalletRaised].Amount + of[grantimport.KindWalletLowered].Amount + added.Amount
 	if moved > 0 {
 		s.Sum = money.Amount(moved).String()
+		s.Facts = append(s.Facts, say("All changes of wallets, up or down: ¥%s", "钱包余额变动总额（增减均计）：¥%s", s.Sum))
 	}
 	s.Facts = append(s.Facts, describeUnchanged(c.Correction)...)
 	s.Facts = append(s.Facts, describeFile(c)...)
 	s.Heading = new(say("Rows, in the order of the kinds above, and then largest first", "明细，按上列类别排序，同类中金额大的在前"))
 	if len(changes) < s.Count {
-		s.Heading = new(say("Examples from %d rows, in the order of the kinds above, and then largest first",
-			"%d 行中的示例，按上列类别排序，同类中金额大的在前", s.Count))
+		s.Heading = new(say("Examples from the %d corrected and new rows, in the order of the kinds above, and then "+
+			"largest first",
+			"更正和新增共 %d 行，以下是示例，按上列类别排序，同类中金额大的在前", s.Count))
 	}
 	for _, change := range changes {
 		s.Items = append(s.Items, say("%s", "%s", grantimport.DescribeChange(change)))
@@ -106,6 +110,10 @@ func describeUnchanged(r *ledger.ReviewedCorrection) []admin.Words {
 	var warnings []admin.Words
 	if r.Absent > 0 {
 		warnings = append(warnings, say("%s", "%s", grantimport.DescribeAbsent(r.Absent, r.AbsentExamples)))
+	}
+	if r.Exceeding > 0 {
+		warnings = append(warnings, say("WARNING: %d rows have already paid beyond their new limits, or under a binding "+
+			"that ends. No payment is reversed.", "注意：有 %d 行已经超出更正后的限额，或在将要终止的绑定下有过支付。这些支付不会冲回。", r.Exceeding))
 	}
 	if r.Rejected > 0 {
 		warnings = append(warnings, say("WARNING: the dry run has rejected %d rows. They may be counted above, but change "+

@@ -42,8 +42,8 @@ func (r Reader) summarizeRules(c *ledger.SetRules) (*admin.ActSummary, error) {
 			changed = append(changed, change)
 		}
 	}
-	s.Facts = append(s.Facts, say("Compared with the version of %s, values removed: %d, changed: %d, added: %d",
-		"与自 %s 起施行的版本相比，删除 %d 项，变更 %d 项，新增 %d 项", old.EffectiveFrom, len(removed), len(changed), len(added)))
+	s.Facts = append(s.Facts, say("Compared with the version of %s, values removed (-): %d, changed (~): %d, added (+): %d",
+		"与自 %s 起施行的版本相比，删除（-）%d 项，变更（~）%d 项，新增（+）%d 项", old.EffectiveFrom, len(removed), len(changed), len(added)))
 	changes = slices.Concat(removed, changed, added)
 	for _, change := range changes[:min(len(changes), itemsMax)] {
 		s.Facts = append(s.Facts, say("%s", "%s", change))
@@ -99,9 +99,11 @@ func summarizePeople(c *ledger.ApproveImport) *admin.ActSummary {
 	s.Sum = money.Amount(sum.Balance).String()
 	s.Title = say("import insured people (new accounts: %d, with ¥%s, insurance stops: %d)",
 		"导入参保人（新开 %d 个账户，余额合计 ¥%s；暂停或终止参保 %d 人）", sum.Added, s.Sum, sum.Stopped)
+	if sum.Stopped > 0 {
+		s.Irreversible = say("The insurance of %d people stops, so their grants stop paying and may end permanently. %s",
+			"%d 人暂停或终止参保，其授权停止支付，并可能永久终止。%s", sum.Stopped, s.Irreversible)
+	}
 	s.Facts = slices.Insert(s.Facts, 0,
-		say("People whose insurance is suspended or ends, so their grants stop paying and may end permanently: %d",
-			"暂停或终止参保 %d 人，其授权停止支付，并可能永久终止", sum.Stopped),
 		say("People who are insured again: %d, other changes of the scheme: %d", "恢复参保 %d 人，其他险种变更 %d 人",
 			sum.Resumed, sum.Restated),
 		say("In the file, people: %d, balances: ¥%s", "文件共 %d 人，余额合计 ¥%s", t.Rows, t.Balance))
@@ -114,7 +116,7 @@ func summarizeInstitutions(c *ledger.ApproveImport) *admin.ActSummary {
 		"更改定点机构表（删除 %d，变更 %d，新增 %d）", l.Removed, l.Changed, l.Added),
 		say("An institution can be removed later, but the payments made to it until then remain valid.",
 			"机构之后可以删除，但此前向其完成的支付不会撤销。"))
-	s.Heading = new(say("Removals (-) first, and then new values (+), each by code", "先列删除（-），再列新数据（+），各按代码排序"))
+	s.Heading = new(say("Removals (-), changes (→) and additions (+), each by code", "依次为删除（-）、变更（→）和新增（+），各按代码排序"))
 	for _, change := range c.Changes {
 		s.Items = append(s.Items, say("%s: %s", "%s：%s", change.Reference, change.Values))
 	}

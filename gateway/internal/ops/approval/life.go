@@ -40,6 +40,7 @@ func (r Reader) summarizeLifeEvents(c *ledger.EnterLifeEvents) *admin.ActSummary
 			}
 		}
 		if count := len(s.Items) - earlier; count > 0 {
+			s.Title = say("%s, %s: %d", "%s，%s %d 笔", s.Title, lifeKinds[kind], count)
 			s.Facts = append(s.Facts, say("Total for %s: %d", "%s：%d 笔", lifeKinds[kind], count))
 		}
 	}

@@ -22,6 +22,8 @@ const newRow = "new_row"
 // The kinds of change that other code needs to know.
 const (
 	KindEnded         = "grant_ended"
+	KindLimitRemoved  = "limit_removed"
+	KindLimitRaised   = "limit_raised"
 	KindWalletRaised  = "wallet_left_raised"
 	KindWalletLowered = "wallet_left_lowered"
 	KindAdded         = "row_added"
@@ -34,11 +36,11 @@ type changeKind struct{ name, en, zh string }
 // changeKinds begins with what cannot be undone, continues with what lets more money be spent, and ends with the rest.
 var changeKinds = []changeKind{
 	{KindEnded, "Grants that end permanently", "永久终止的授权"},
-	{"limit_removed", "Limits that are removed", "取消的限额"},
-	{"limit_raised", "Limits that rise", "调高的限额"},
+	{KindLimitRemoved, "Limits that are removed", "取消的限额（改为不限额）"},
+	{KindLimitRaised, "Limits that rise", "调高的限额"},
 	{KindWalletRaised, "Wallets that rise", "调增的钱包余额"},
-	{KindAdded, "New rows, and their wallets", "新增的行及其钱包余额"},
-	{"paid_year_lowered", "Paid years that are withdrawn, so mandates collect again", "撤回的已缴年度（将重新代缴）"},
+	{KindAdded, "New rows, whose wallets rise from zero", "新增的行及其钱包余额"},
+	{"paid_year_lowered", "Rows that lose a paid year, which a mandate may collect", "撤回已缴年度的行（如有委托，将重新代缴）"},
 	{"used_year_lowered", "Used amounts of the year that fall", "调减的本年已用"},
 	{"used_month_lowered", "Used amounts of the month that fall", "调减的本月已用"},
 	{"quota_used_lowered", "Used annual quotas that fall", "调减的已占用年度额度"},
@@ -82,7 +84,7 @@ func classify(column, from, to string) (string, money.Amount) {
 	case column == "as_of":
 		return column, 0
 	case isLimit && next == 0:
-		return "limit_removed", 0
+		return KindLimitRemoved, 0
 	case isLimit && old == 0:
 		return "limit_added", 0
 	case isLimit:
@@ -179,9 +181,16 @@ func DescribeSum(s admin.GrantChangeSum) bilingual.Text {
 	return bilingual.Format("%s: %d, by ¥%s in all", "%s：%d 项，合计 ¥%s", name, s.Count, money.Amount(s.Amount))
 }
 
-// DescribeChange returns the line of one row.
+// DescribeChange returns the line of one row, which begins with the row's most serious change.
 func DescribeChange(c admin.GrantChange) bilingual.Text {
-	return bilingual.Text{EN: c.Reference + ": " + c.Values, ZH: c.Reference + "：" + chineseValues.Replace(c.Values)}
+	columns := strings.Split(c.Values, ", ")
+	if !strings.HasPrefix(c.Values, newRow) {
+		slices.SortStableFunc(columns, func(a, b string) int {
+			return compareKinds(sumChange(admin.GrantChange{Values: a})[0], sumChange(admin.GrantChange{Values: b})[0])
+		})
+	}
+	values := strings.Join(columns, ", ")
+	return bilingual.Text{EN: c.Reference + ": " + values, ZH: c.Reference + "：" + chineseValues.Replace(values)}
 }
 
 // DescribeAbsent warns of the imported grants that a correction lacks, and says how to end them.

@@ -22,7 +22,7 @@ func TestEveryCorrectedValueIsCounted(t *testing.T) {
 			{high, "Limits that are removed: 1|Limits that rise: 2, by ¥3.00 in all|Wallets that rise: 1, by ¥4.00 in all|" +
 				"Paid years that are added: 1|Used amounts of the year that rise: 1, by ¥5.00 in all|" +
 				"Used amounts of the month that rise: 1, by ¥6.00 in all|Used annual quotas that rise: 1, by ¥5.00 in all|"},
-			{low, "Paid years that are withdrawn, so mandates collect again: 1|" +
+			{low, "Rows that lose a paid year, which a mandate may collect: 1|" +
 				"Used amounts of the year that fall: 1, by ¥5.00 in all|Used amounts of the month that fall: 1, by ¥6.00 in all|" +
 				"Used annual quotas that fall: 1, by ¥5.00 in all|Wallets that fall: 1, by ¥4.00 in all|" +
 				"Limits that are added: 1|Limits that fall: 2, by ¥3.00 in all|"},
