@@ -103,6 +103,13 @@ func ReadOwnState[T any](log consensus.Log, l *ledger.Ledger, find func(ledger.V
 	return found, err
 }
 
+// FindInOwnState is ReadOwnState for what a method of the view finds under a key.
+func FindInOwnState[K, T any](
+	log consensus.Log, l *ledger.Ledger, find func(ledger.View, K) (T, error), key K,
+) (T, error) {
+	return ReadOwnState(log, l, func(v ledger.View) (T, error) { return find(v, key) })
+}
+
 // Pause waits for a time, or until ctx ends.
 func Pause(ctx context.Context, d time.Duration) {
 	if d <= 0 { // In virtual time, timers that are already due can crash the race detector (golang/go#78156).

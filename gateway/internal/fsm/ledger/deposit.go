@@ -161,12 +161,7 @@ func (v View) WaitingDays(peer federation.Region, month date.Date) (WaitingDays,
 
 // ListWaitingDays lists what waits for a settlement with one peer, or with all if that is empty, by peer and month.
 func (v View) ListWaitingDays(peer federation.Region) ([]WaitingDays, error) {
-	var all []WaitingDays
-	err := state.Each(v.State, state.Key(state.KeySettlement, PartWaitingDays+string(peer)), func(w *WaitingDays) bool {
-		all = append(all, *w)
-		return true
-	})
-	return all, err
+	return state.List[WaitingDays](v.State, state.Key(state.KeySettlement, PartWaitingDays+string(peer)))
 }
 
 // ListInherited lists the days from first on that this region keeps as a successor, in the order of their dates.

@@ -62,12 +62,7 @@ func (h History) IsUnsettled(peer federation.Region) bool {
 
 // Sources lists the peers and the core system of the last recovery, in the order of their codes.
 func (v View) Sources() ([]Source, error) {
-	var list []Source
-	err := state.Each(v.State, state.Key(state.KeyRecovery, PartSource), func(s *Source) bool {
-		list = append(list, *s)
-		return true
-	})
-	return list, err
+	return state.List[Source](v.State, state.Key(state.KeyRecovery, PartSource))
 }
 
 // LostIntervals visits the lost interval of every recovery, oldest first, until visit returns false.

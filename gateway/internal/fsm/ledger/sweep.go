@@ -134,14 +134,9 @@ func MissingPart(side SweepSide) string {
 
 // MissingPersons reads up to limit records that follow a person number.
 func (v View) MissingPersons(side SweepSide, after string, limit int) ([]*MissingPerson, error) {
-	var page []*MissingPerson
 	part := MissingPart(side)
 	lo, hi := state.Key(state.KeySweep, part+after+"\x00"), state.PrefixEnd(state.Key(state.KeySweep, part))
-	err := state.EachBetween(v.State, lo, hi, func(m *MissingPerson) bool {
-		page = append(page, m)
-		return len(page) < limit
-	})
-	return page, err
+	return state.Page[MissingPerson](v.State, lo, hi, limit)
 }
 
 // MayEndWallets reports whether EndWallets has an effect. A recovery must first rebuild what the wallets have paid.

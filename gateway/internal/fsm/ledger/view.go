@@ -3,6 +3,7 @@ package ledger
 // This file reads the state for answers, without changing it.
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
 	"strings"
@@ -304,10 +305,7 @@ func (v View) Accounts(visit func(no string, a adapters.Account, opening money.A
 		}
 		return failed == nil
 	})
-	if failed != nil {
-		return failed
-	}
-	return err
+	return cmp.Or(failed, err)
 }
 
 // Movements visits the movements of one account of the Book, oldest first.

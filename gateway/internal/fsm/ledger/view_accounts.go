@@ -20,7 +20,7 @@ var ErrOtherAccounts = bilingual.Errorf("the configuration does not match where 
 // node that starts applies the last entries of the log again, also those about holds that are over.
 func (v View) CheckAccounts() error {
 	var first *GrantRecord
-	err := state.Each(v.State, []byte{state.KeyGrant}, func(g *GrantRecord) bool {
+	err := v.Grants(func(g *GrantRecord) bool {
 		first = g
 		return false
 	})

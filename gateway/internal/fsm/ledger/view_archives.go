@@ -128,12 +128,9 @@ func (v View) Archives(from uint64, visit func(*ArchiveRecord) bool) error {
 
 // ArchiveBacklog counts the messages applied or acked and the requests since the last cut, and returns when that was.
 func (v View) ArchiveBacklog() (uint64, time.Time, error) {
-	last, err := state.Read[CutRecord](v.State, state.KeyArchive, ArchiveCutKey)
+	last, err := state.Value[CutRecord](v.State, state.KeyArchive, ArchiveCutKey)
 	if err != nil {
 		return 0, time.Time{}, err
-	}
-	if last == nil {
-		last = new(CutRecord)
 	}
 	done := map[string]Span{}
 	for _, s := range last.Spans {

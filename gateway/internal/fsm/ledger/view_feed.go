@@ -44,13 +44,8 @@ func (f *NoticeFeed) SkipLost(began time.Time) {
 
 // ReadFeed returns at most limit entries of the feed that follow a number.
 func ReadFeed(r consensus.Reader, after uint64, limit int) ([]*FeedEntry, error) {
-	var page []*FeedEntry
 	lo, hi := state.Key(state.KeyFeed, FeedEntryKey(after+1)), state.Key(state.KeyFeed, FeedEntryKey(math.MaxUint64))
-	err := state.EachBetween(r, lo, hi, func(e *FeedEntry) bool {
-		page = append(page, e)
-		return len(page) < limit
-	})
-	return page, err
+	return state.Page[FeedEntry](r, lo, hi, limit)
 }
 
 // FeedHead says which movements the feed has. It includes the numbers that the last recovery has skipped, even if

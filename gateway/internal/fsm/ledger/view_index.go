@@ -9,6 +9,7 @@ import (
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/lists"
 )
 
 // Bounds of what is read of one beneficiary's grants.
@@ -62,11 +63,7 @@ func arrangeGrants(listed []string, recs []IndexRecord) []IndexRecord {
 	}
 	ordered := grant.Arrange(listed, entries)
 	ordered = ordered[:min(len(ordered), GrantsMax)]
-	out := make([]IndexRecord, 0, len(ordered))
-	for _, e := range ordered {
-		out = append(out, recs[at[e.ID]])
-	}
-	return out
+	return lists.Map(ordered, func(e grant.Entry) IndexRecord { return recs[at[e.ID]] })
 }
 
 // HasGrantsToEnd reports whether a beneficiary has grants whose payers' homes are to be told that the insurance has
@@ -95,12 +92,7 @@ const MetaOwnIndex = "ownindex"
 
 // Rebuilds are the rebuilds of the index, by region, those that have ended included.
 func (v View) Rebuilds() ([]RebuildRecord, error) {
-	var out []RebuildRecord
-	err := state.Each(v.State, state.Key(state.KeyMeta, MetaIndex), func(r *RebuildRecord) bool {
-		out = append(out, *r)
-		return true
-	})
-	return out, err
+	return state.List[RebuildRecord](v.State, state.Key(state.KeyMeta, MetaIndex))
 }
 
 const endResendAfter = 24 * time.Hour // after which it is sent again if the grant has not ended

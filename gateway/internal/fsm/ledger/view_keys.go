@@ -22,7 +22,7 @@ type PersonMatch struct {
 // FindPerson finds a person by tokens: first under the key in force, then under the old one during a rotation. It fails
 // with ErrStaleKeys if a needed token is missing.
 func (v View) FindPerson(ts Tokens) (PersonMatch, error) {
-	k, err := state.Value[KeysRecord](v.State, state.KeyKeysRecord, "")
+	k, err := v.Keys()
 	if err != nil {
 		return PersonMatch{}, err
 	}

@@ -40,14 +40,8 @@ func (f *NoticeFeed) Count(after, last uint64) uint64 {
 
 // ReadNotices returns at most limit notices of a platform that follow a number.
 func ReadNotices(r consensus.Reader, platform string, after uint64, limit int) ([]*PlatformNotice, error) {
-	var page []*PlatformNotice
 	lo, hi := NoticeKey(platform, after+1), NoticeKey(platform, math.MaxUint64)
-	err := state.EachBetween(r, state.Key(state.KeyNotice, lo), state.Key(state.KeyNotice, hi),
-		func(n *PlatformNotice) bool {
-			page = append(page, n)
-			return len(page) < limit
-		})
-	return page, err
+	return state.Page[PlatformNotice](r, state.Key(state.KeyNotice, lo), state.Key(state.KeyNotice, hi), limit)
 }
 
 // NoticeFeed says which notices of a platform there are.

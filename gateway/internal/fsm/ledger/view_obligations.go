@@ -177,7 +177,7 @@ func (v View) Obligation(peer federation.Region, kind, id string) (*Obligation, 
 			found, owner = legObligation(l), l.Region
 		}
 	case ObligationReturn:
-		r, err := state.Read[ReturnRecord](v.State, state.KeyReturn, ReturnKey(holdID, refundID))
+		r, err := v.Return(ReturnKey(holdID, refundID))
 		if err != nil || r == nil {
 			return nil, err
 		}

@@ -11,6 +11,7 @@ import (
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/lists"
 )
 
 // PremiumsOpenMax is how many attempts of one purpose may be under way: it bounds what piles up while a core does not
@@ -87,10 +88,7 @@ func (v View) PremiumGrants(p policy.Purpose, no string, now time.Time) ([]strin
 			entries = append(entries, e)
 		}
 	}
-	ids := make([]string, 0, len(entries))
-	for _, e := range grant.Arrange(listed, entries) {
-		ids = append(ids, e.ID)
-	}
+	ids := lists.Map(grant.Arrange(listed, entries), func(e grant.Entry) string { return e.ID })
 	return ids[:min(len(ids), grant.OrderMax)], nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/lists"
 )
 
 // CoverHoldsMax is how many holds a Cover has; then the newest is replaced by a larger one.
@@ -35,11 +36,7 @@ func (c *Cover) FindCalledHold() (CoverHold, string) {
 
 // ListRefs returns the references of the holds that the core may be holding.
 func (c *Cover) ListRefs() []string {
-	refs := make([]string, len(c.Holds))
-	for i, h := range c.Holds {
-		refs[i] = FormatReserveRef(c.GrantID, h.Number)
-	}
-	return refs
+	return lists.Map(c.Holds, func(h CoverHold) string { return FormatReserveRef(c.GrantID, h.Number) })
 }
 
 // SumHolds returns the most that the core may be holding.

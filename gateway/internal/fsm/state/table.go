@@ -183,3 +183,23 @@ func EachBetween[T any, P Pointer[T]](r consensus.Reader, lo, hi []byte, visit f
 	})
 	return failed
 }
+
+// List returns the records whose keys begin with prefix, in the order of their keys.
+func List[T any, P Pointer[T]](r consensus.Reader, prefix []byte) ([]T, error) {
+	var all []T
+	err := Each[T, P](r, prefix, func(v *T) bool {
+		all = append(all, *v)
+		return true
+	})
+	return all, err
+}
+
+// Page returns the first records from the key lo to before the key hi. It stops as soon as it has limit of them.
+func Page[T any, P Pointer[T]](r consensus.Reader, lo, hi []byte, limit int) ([]*T, error) {
+	var page []*T
+	err := EachBetween[T, P](r, lo, hi, func(v *T) bool {
+		page = append(page, v)
+		return len(page) < limit
+	})
+	return page, err
+}
