@@ -17,6 +17,7 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -30,10 +31,23 @@ func (r *reader) addProblem(n *yaml.Node, at, reason, reasonZH string) {
 	}
 }
 
-// addProblemf is addProblem with a format for each language.
-func (r *reader) addProblemf(n *yaml.Node, at, en, zh string, args ...any) {
+// value is a node of the document, with the name under which its problems are reported.
+type value struct {
+	*yaml.Node
+	at     string
+	reader *reader
+}
+
+// child returns the value of a node below a key of v.
+func (v value) child(key string, n *yaml.Node) value { return value{n, joinPath(v.at, key), v.reader} }
+
+// refuse adds a problem of the value.
+func (v value) refuse(reason, reasonZH string) { v.reader.addProblem(v.Node, v.at, reason, reasonZH) }
+
+// refusef is refuse with a format for each language.
+func (v value) refusef(en, zh string, args ...any) {
 	reason := bilingual.Format(en, zh, args...)
-	r.addProblem(n, at, reason.EN, reason.ZH)
+	v.refuse(reason.EN, reason.ZH)
 }
 
 // err is what was gathered, nil if nothing.
@@ -80,9 +94,9 @@ func (r *reader) addYAMLProblem(err error) {
 }
 
 // checkPlain refuses anchors, aliases and tags: with them a value may differ from what the reader sees at its place.
-func (r *reader) checkPlain(at string, n *yaml.Node) bool {
-	if n.Kind == yaml.AliasNode || n.Anchor != "" || n.Style&yaml.TaggedStyle != 0 {
-		r.addProblem(n, at, "anchors, aliases and tags are not allowed", "不允许使用锚点、别名和标签")
+func (v value) checkPlain() bool {
+	if v.Kind == yaml.AliasNode || v.Anchor != "" || v.Style&yaml.TaggedStyle != 0 {
+		v.refuse("anchors, aliases and tags are not allowed", "不允许使用锚点、别名和标签")
 		return false
 	}
 	return true
@@ -92,88 +106,82 @@ func (r *reader) checkPlain(at string, n *yaml.Node) bool {
 type field struct {
 	name     string
 	required bool
-	read     func(at string, n *yaml.Node)
+	read     func(v value)
 }
 
 // readMapping reads a mapping with known keys, each at most once, in the order of fields, so that a field can be
 // checked against those before it, whatever the order in the document.
-func (r *reader) readMapping(at string, n *yaml.Node, fields []field) {
-	found := map[string]*yaml.Node{}
-	r.readEntries(at, n, keysMax, func(key string, k, v *yaml.Node) {
-		if !slices.ContainsFunc(fields, func(f field) bool { return f.name == key }) {
-			r.unknownKey(at, k, fields)
+func (v value) readMapping(fields []field) {
+	names := lists.Map(fields, func(f field) string { return f.name })
+	found := map[string]value{}
+	v.readEntries(keysMax, func(key, entry value) {
+		if !slices.Contains(names, key.Value) {
+			key.refuse("is not a known key. The known keys are "+strings.Join(names, ", "),
+				"不是已知的键；可用的键："+strings.Join(names, "、"))
 			return
 		}
-		found[key] = v
+		found[key.Value] = entry
 	})
 	for _, f := range fields {
-		if v := found[f.name]; v != nil {
-			f.read(joinPath(at, f.name), v)
-		} else if f.required && n.Kind == yaml.MappingNode {
-			r.addProblem(n, joinPath(at, f.name), "is missing", "缺少该项")
+		if entry, ok := found[f.name]; ok {
+			f.read(entry)
+		} else if f.required && v.Kind == yaml.MappingNode {
+			v.child(f.name, v.Node).refuse("is missing", "缺少该项")
 		}
 	}
-}
-
-func (r *reader) unknownKey(at string, k *yaml.Node, fields []field) {
-	names := make([]string, 0, len(fields))
-	for _, f := range fields {
-		names = append(names, f.name)
-	}
-	r.addProblem(k, joinPath(at, safeText(k.Value)), "is not a known key. The known keys are "+strings.Join(names, ", "),
-		"不是已知的键；可用的键："+strings.Join(names, "、"))
 }
 
 // keysMax is how many keys of a mapping are looked at, known or not.
 const keysMax = 100
 
 // readEntries reads a mapping of so many keys at most, none twice.
-func (r *reader) readEntries(at string, n *yaml.Node, most int, entry func(key string, k, v *yaml.Node)) {
-	if !r.checkPlain(at, n) {
+func (v value) readEntries(most int, visit func(key, entry value)) {
+	if !v.checkPlain() {
 		return
 	}
-	if n.Kind != yaml.MappingNode {
-		r.addProblem(n, at, "must be a mapping (key: value)", "应为键值对（键: 值）")
+	if v.Kind != yaml.MappingNode {
+		v.refuse("must be a mapping (key: value)", "应为键值对（键: 值）")
 		return
 	}
-	if len(n.Content)/2 > most {
-		r.addProblemf(n, at, "has more than %d keys", "超过%d项", most)
+	if len(v.Content)/2 > most {
+		v.refusef("has more than %d keys", "超过%d项", most)
 		return
 	}
 	first := map[string]int{}
-	for i := 0; i+1 < len(n.Content); i += 2 {
-		k, v := n.Content[i], n.Content[i+1]
-		if !r.checkPlain(at, k) {
+	for pair := range slices.Chunk(v.Content, 2) {
+		k := value{pair[0], v.at, v.reader}
+		if !k.checkPlain() {
 			continue
 		}
 		if k.Kind != yaml.ScalarNode {
-			r.addProblem(k, at, "a key must be a plain string", "键应为单词")
+			k.refuse("a key must be a plain string", "键应为单词")
 			continue
 		}
+		key := v.child(safeText(k.Value), k.Node)
 		if line, twice := first[k.Value]; twice {
-			r.addProblemf(k, joinPath(at, safeText(k.Value)), "appears twice (first in line %d)", "重复出现（首次在第%d行）", line)
+			key.refusef("appears twice (first in line %d)", "重复出现（首次在第%d行）", line)
 			continue
 		}
 		first[k.Value] = k.Line
-		entry(k.Value, k, v)
+		visit(key, v.child(k.Value, pair[1]))
 	}
 }
 
 // readList reads a sequence of so many items at most.
-func (r *reader) readList(at string, n *yaml.Node, most int, item func(at string, n *yaml.Node)) {
-	if !r.checkPlain(at, n) {
+func (v value) readList(most int, item func(v value)) {
+	if !v.checkPlain() {
 		return
 	}
-	if n.Kind != yaml.SequenceNode {
-		r.addProblem(n, at, "must be a list", "应为列表")
+	if v.Kind != yaml.SequenceNode {
+		v.refuse("must be a list", "应为列表")
 		return
 	}
-	if len(n.Content) > most {
-		r.addProblemf(n, at, "has more than %d items", "超过%d项", most)
+	if len(v.Content) > most {
+		v.refusef("has more than %d items", "超过%d项", most)
 		return
 	}
-	for i, c := range n.Content {
-		item(at+"["+strconv.Itoa(i)+"]", c)
+	for i, c := range v.Content {
+		item(value{c, v.at + "[" + strconv.Itoa(i) + "]", v.reader})
 	}
 }
 
@@ -187,142 +195,140 @@ const (
 )
 
 // readScalar gives the text of a scalar that resolved to one of the tags.
-func (r *reader) readScalar(at string, n *yaml.Node, want, wantZH string, tags ...string) (string, bool) {
-	if !r.checkPlain(at, n) {
+func (v value) readScalar(want, wantZH string, tags ...string) (string, bool) {
+	if !v.checkPlain() {
 		return "", false
 	}
-	tag := n.ShortTag()
+	tag := v.ShortTag()
 	switch {
-	case n.Kind != yaml.ScalarNode:
+	case v.Kind != yaml.ScalarNode:
 	case slices.Contains(tags, tag):
-		return n.Value, true
+		return v.Value, true
 	case tag == tagNull:
-		r.addProblem(n, at, "is empty, but must be "+want, "为空；应为"+wantZH)
+		v.refuse("is empty, but must be "+want, "为空；应为"+wantZH)
 		return "", false
 	case slices.Contains(tags, tagText):
-		r.addProblem(n, at, "must be "+want+": put it in quotes", "应为"+wantZH+"：请加引号")
+		v.refuse("must be "+want+": put it in quotes", "应为"+wantZH+"：请加引号")
 		return "", false
 	}
-	r.addProblem(n, at, "must be "+want, "应为"+wantZH)
+	v.refuse("must be "+want, "应为"+wantZH)
 	return "", false
 }
 
 // parseScalar reads a text through a parser of its kind.
-func parseScalar[T any](r *reader, at string, n *yaml.Node, want, wantZH string, parse func(string) (T, error)) (T,
-	bool,
-) {
+func parseScalar[T any](v value, want, wantZH string, parse func(string) (T, error)) (T, bool) {
 	var none T
 	tags := []string{tagText}
 	if _, date := any(none).(date.Date); date {
 		tags = append(tags, tagTime) // a date may stand without quotes: its text is used as it is
 	}
-	s, ok := r.readScalar(at, n, want, wantZH, tags...)
+	s, ok := v.readScalar(want, wantZH, tags...)
 	if !ok {
 		return none, false
 	}
-	v, err := parse(s)
+	parsed, err := parse(s)
 	if err != nil {
-		r.addProblem(n, at, quoteText(s)+" is not "+want, quoteText(s)+"不是"+wantZH)
+		v.refuse(quoteText(s)+" is not "+want, quoteText(s)+"不是"+wantZH)
 		return none, false
 	}
-	return v, true
+	return parsed, true
 }
 
-func (r *reader) amount(at string, n *yaml.Node) (money.Amount, bool) {
-	return parseScalar(r, at, n, "an amount in yuan with two decimal places, like \"500.00\"",
+func (v value) amount() (money.Amount, bool) {
+	return parseScalar(v, "an amount in yuan with two decimal places, like \"500.00\"",
 		"以元为单位、两位小数的金额，如\"500.00\"",
 		money.Parse)
 }
 
-func (r *reader) positive(at string, n *yaml.Node) money.Amount {
-	a, ok := r.amount(at, n)
+func (v value) positive() money.Amount {
+	a, ok := v.amount()
 	if ok && a == 0 {
-		r.addProblem(n, at, "must be greater than 0.00: omit it if there is no limit", "应大于0.00；不设限额时请删除该项")
+		v.refuse("must be greater than 0.00: omit it if there is no limit", "应大于0.00；不设限额时请删除该项")
 	}
 	return a
 }
 
-func (r *reader) share(at string, n *yaml.Node) (money.Share, bool) {
-	return parseScalar(r, at, n, "a share from 0 to 1 with at most four decimal places, like \"0.60\"",
+func (v value) share() (money.Share, bool) {
+	return parseScalar(v, "a share from 0 to 1 with at most four decimal places, like \"0.60\"",
 		"0至1之间、最多四位小数的比例，如\"0.60\"", money.ParseShare)
 }
 
-func (r *reader) date(at string, n *yaml.Node) date.Date {
-	d, _ := parseScalar(r, at, n, "a valid date in the format YYYY-MM-DD", "存在的日期，格式YYYY-MM-DD", date.Parse)
+func (v value) date() date.Date {
+	d, _ := parseScalar(v, "a valid date in the format YYYY-MM-DD", "存在的日期，格式YYYY-MM-DD", date.Parse)
 	return d
 }
 
 // text reads a string of so many bytes at most.
-func (r *reader) text(at string, n *yaml.Node, most int) string {
-	s, ok := r.readScalar(at, n, "a string", "文本", tagText)
+func (v value) text(most int) string {
+	s, ok := v.readScalar("a string", "文本", tagText)
 	if ok && len(s) > most {
-		r.addProblemf(n, at, "has more than %d bytes", "超过%d字节", most)
+		v.refusef("has more than %d bytes", "超过%d字节", most)
 		return ""
 	}
 	return s
 }
 
 // integer reads a whole number in plain decimal digits.
-func (r *reader) integer(at string, n *yaml.Node, low, high int) int {
+func (v value) integer(low, high int) int {
 	want, wantZH := fmt.Sprintf("a whole number from %d to %d", low, high), fmt.Sprintf("%d至%d的整数", low, high)
-	s, ok := r.readScalar(at, n, want, wantZH, tagInt)
+	s, ok := v.readScalar(want, wantZH, tagInt)
 	if !ok {
 		return 0
 	}
-	v, err := strconv.Atoi(s)
-	if err != nil || strconv.Itoa(v) != s || v < low || v > high {
-		r.addProblem(n, at, "must be "+want, "应为"+wantZH)
+	n, err := strconv.Atoi(s)
+	if err != nil || strconv.Itoa(n) != s || n < low || n > high {
+		v.refuse("must be "+want, "应为"+wantZH)
 		return 0
 	}
-	return v
+	return n
 }
 
 // boolean reads true or false, the words and no others.
-func (r *reader) boolean(at string, n *yaml.Node) bool {
-	s, ok := r.readScalar(at, n, "true or false", "true或false", tagBool)
+func (v value) boolean() bool {
+	s, ok := v.readScalar("true or false", "true或false", tagBool)
 	if ok && s != "true" && s != "false" {
-		r.addProblem(n, at, "must be true or false", "应为true或false")
+		v.refuse("must be true or false", "应为true或false")
 	}
 	return s == "true"
 }
 
 // readWord reads one word of a table.
-func readWord[T ~string](r *reader, at string, n *yaml.Node, table []T) T {
-	s, ok := r.readScalar(at, n, "a word", "单词", tagText)
-	if ok && !slices.Contains(table, T(s)) {
-		r.unknownWord(at, n, s, joinWords(table))
+func readWord[T ~string](v value, table []T) T {
+	s, ok := v.readScalar("a word", "单词", tagText)
+	if ok && !checkWord(v, table) {
 		return ""
 	}
 	return T(s)
 }
 
-func (r *reader) unknownWord(at string, n *yaml.Node, s, known string) {
-	if policy.Purpose(s).Forbidden() {
-		r.addProblem(n, at, s+" can never be enabled (R-14)", s+"不得开放（R-14）")
-		return
+// checkWord reports whether a scalar is a word of the table, and refuses it otherwise.
+func checkWord[T ~string](v value, table []T) bool {
+	switch s := v.Value; {
+	case slices.Contains(table, T(s)):
+		return true
+	case policy.Purpose(s).Forbidden():
+		v.refuse(s+" can never be enabled (R-14)", s+"不得开放（R-14）")
+	default:
+		known := strings.Join(policy.WordsOf(table), ", ")
+		v.refusef("%s is not a known value. The known values are %s", "%s不是已知的词；可用：%s", quoteText(s), known)
 	}
-	r.addProblem(n, at, quoteText(s)+" is not a known value. The known values "+
-		"are "+known, quoteText(s)+"不是已知的词；可用："+known)
+	return false
 }
 
 // readWords reads a list of words of a table, none twice.
-func readWords[T ~string](r *reader, at string, n *yaml.Node, table []T) []T {
+func readWords[T ~string](v value, table []T) []T {
 	out := []T{}
-	r.readList(at, n, len(table)*2, func(at string, n *yaml.Node) {
-		w := readWord(r, at, n, table)
+	v.readList(len(table)*2, func(v value) {
+		w := readWord(v, table)
 		switch {
 		case w == "":
 		case slices.Contains(out, w):
-			r.addProblem(n, at, string(w)+" appears twice", string(w)+"重复出现")
+			v.refuse(string(w)+" appears twice", string(w)+"重复出现")
 		default:
 			out = append(out, w)
 		}
 	})
 	return out
-}
-
-func joinWords[T ~string](table []T) string {
-	return strings.Join(policy.WordsOf(table), ", ")
 }
 
 // joinPath is the name of a key below a field.

@@ -20,7 +20,7 @@ import (
 func Read(data []byte) (policy.Rules, error) {
 	r := &reader{}
 	if len(data) > DocumentMax {
-		r.addProblemf(&yaml.Node{}, "", "has more than %d bytes", "超过%d字节", DocumentMax)
+		value{&yaml.Node{}, "", r}.refusef("has more than %d bytes", "超过%d字节", DocumentMax)
 		return policy.Rules{}, r.err()
 	}
 	text, err := textfile.DecodeText(data)
@@ -33,7 +33,7 @@ func Read(data []byte) (policy.Rules, error) {
 		return policy.Rules{}, r.err()
 	}
 	d := &document{reader: r, lines: map[string]*yaml.Node{}}
-	r.readMapping("", root, d.fields())
+	value{root, "", r}.readMapping(d.fields())
 	d.checkSources(root)
 	if err := r.err(); err != nil {
 		return policy.Rules{}, err
@@ -57,39 +57,39 @@ type document struct {
 // fields are the keys of a document, in the order in which Write writes them.
 func (d *document) fields() []field {
 	x := &d.rules
-	of := func(name string, required bool, read func(at string, n *yaml.Node)) field {
-		return field{name, required, func(at string, n *yaml.Node) { d.lines[name] = n; read(at, n) }}
+	of := func(name string, required bool, read func(v value)) field {
+		return field{name, required, func(v value) { d.lines[name] = v.Node; read(v) }}
 	}
 	return []field{
-		of("region", true, func(at string, n *yaml.Node) { x.Region = d.regionCode(at, n) }),
-		of("effective_from", true, func(at string, n *yaml.Node) { x.EffectiveFrom = d.date(at, n) }),
-		of("annual_share", true, func(at string, n *yaml.Node) { x.AnnualShare, _ = d.share(at, n) }),
-		of("retained_floor", true, func(at string, n *yaml.Node) { x.RetainedFloor, _ = d.amount(at, n) }),
+		of("region", true, func(v value) { x.Region = v.regionCode() }),
+		of("effective_from", true, func(v value) { x.EffectiveFrom = v.date() }),
+		of("annual_share", true, func(v value) { x.AnnualShare, _ = v.share() }),
+		of("retained_floor", true, func(v value) { x.RetainedFloor, _ = v.amount() }),
 		of("visit_limits", false, d.readVisitLimits),
-		of("decide_within_seconds_max", true, func(at string, n *yaml.Node) {
-			x.DecideWithinSecondsMax = d.integer(at, n, policy.DecideWithinSecondsMin, 24*60*60)
+		of("decide_within_seconds_max", true, func(v value) {
+			x.DecideWithinSecondsMax = v.integer(policy.DecideWithinSecondsMin, 24*60*60)
 		}),
-		of("purposes", true, func(at string, n *yaml.Node) { x.Purposes = readWords(d.reader, at, n, policy.Purposes()) }),
-		of("relations", true, func(at string, n *yaml.Node) { x.Relations = readWords(d.reader, at, n, policy.Relations()) }),
+		of("purposes", true, func(v value) { x.Purposes = readWords(v, policy.Purposes()) }),
+		of("relations", true, func(v value) { x.Relations = readWords(v, policy.Relations()) }),
 		of("hotline", true, d.readHotline),
 		of("purpose_shares", false, d.readPurposeShares),
-		of("carried_over_only", false, func(at string, n *yaml.Node) { x.CarriedOver = d.boolean(at, n) }),
+		of("carried_over_only", false, func(v value) { x.CarriedOver = v.boolean() }),
 		of("purposes_by_scope", false, d.readScopes),
-		of("own_account", false, func(at string, n *yaml.Node) {
-			x.OwnAccount = readWord(d.reader, at, n, []policy.OwnAccount{policy.OwnExhaust, policy.OwnZeroOnly})
+		of("own_account", false, func(v value) {
+			x.OwnAccount = readWord(v, []policy.OwnAccount{policy.OwnExhaust, policy.OwnZeroOnly})
 		}),
-		of("consent", true, func(at string, n *yaml.Node) {
-			x.Consent = readWord(d.reader, at, n, []policy.Consent{policy.ConsentPayer, policy.ConsentBoth, policy.ConsentCross})
+		of("consent", true, func(v value) {
+			x.Consent = readWord(v, []policy.Consent{policy.ConsentPayer, policy.ConsentBoth, policy.ConsentCross})
 		}),
 		of("commitment", true, d.readCommitment),
 		of("pairs", false, d.readPairs),
-		of("emergency_days", false, func(at string, n *yaml.Node) {
-			x.EmergencyDays = d.integer(at, n, 0, policy.EmergencyDaysMax)
+		of("emergency_days", false, func(v value) {
+			x.EmergencyDays = v.integer(0, policy.EmergencyDaysMax)
 		}),
 		of("premiums", false, d.readPremiums),
 		of("kin_account_code", false, d.readKinCode),
 		of("funding_by_scope", false, d.readFundings),
-		of("wallet_first", false, func(at string, n *yaml.Node) { x.WalletFirst = d.boolean(at, n) }),
+		of("wallet_first", false, func(v value) { x.WalletFirst = v.boolean() }),
 		of("top_ups", false, d.readTopUps),
 		of("year_starts", false, d.readYearStart),
 		of("binding_checks", false, d.readBindingChecks),
@@ -99,154 +99,147 @@ func (d *document) fields() []field {
 	}
 }
 
-func (d *document) regionCode(at string, n *yaml.Node) string {
-	s, ok := d.readScalar(at, n, "a region code of six digits", "六位医保区划代码", tagText)
+func (v value) regionCode() string {
+	s, ok := v.readScalar("a region code of six digits", "六位医保区划代码", tagText)
 	if ok && !person.ValidRegion(s) {
-		d.addProblem(n, at, quoteText(s)+" is not a region code of six digits", quoteText(s)+"不是六位医保区划代码")
+		v.refuse(quoteText(s)+" is not a region code of six digits", quoteText(s)+"不是六位医保区划代码")
 		return ""
 	}
 	return s
 }
 
-func (d *document) readHotline(at string, n *yaml.Node) {
-	s, ok := d.readScalar(at, n, "a hotline number", "热线", tagText)
+func (d *document) readHotline(v value) {
+	s, ok := v.readScalar("a hotline number", "热线", tagText)
 	d.rules.Hotline = s
 	if ok && !policy.ValidHotline(s) {
-		d.addProblem(n, at, `must be the area code, a hyphen and 12393, like "0591-12393" (R-09)`,
+		v.refuse(`must be the area code, a hyphen and 12393, like "0591-12393" (R-09)`,
 			"应为区号、连字符和12393，如\"0591-12393\"（R-09）")
 	}
 }
 
 // readByPurpose reads a mapping whose keys are purposes.
-func (d *document) readByPurpose(at string, n *yaml.Node, only []policy.Purpose,
-	entry func(policy.Purpose, *yaml.Node),
-) {
-	d.readEntries(at, n, len(policy.Purposes())*2, func(key string, k, v *yaml.Node) {
-		if !slices.Contains(only, policy.Purpose(key)) {
-			d.unknownWord(joinPath(at, safeText(key)), k, key, joinWords(only))
-			return
+func (d *document) readByPurpose(v value, only []policy.Purpose, visit func(policy.Purpose, value)) {
+	v.readEntries(len(policy.Purposes())*2, func(key, entry value) {
+		if checkWord(key, only) {
+			d.lines[entry.at] = key.Node
+			visit(policy.Purpose(key.Value), entry)
 		}
-		d.lines[joinPath(at, key)] = k
-		entry(policy.Purpose(key), v)
 	})
 }
 
-func (d *document) readVisitLimits(at string, n *yaml.Node) {
-	d.readByPurpose(at, n, policy.Purposes(), func(p policy.Purpose, v *yaml.Node) {
-		d.rules.VisitLimits = append(d.rules.VisitLimits, policy.VisitLimit{
-			Purpose: p, Limit: d.positive(joinPath(at, string(p)), v),
-		})
+func (d *document) readVisitLimits(v value) {
+	d.readByPurpose(v, policy.Purposes(), func(p policy.Purpose, v value) {
+		d.rules.VisitLimits = append(d.rules.VisitLimits, policy.VisitLimit{Purpose: p, Limit: v.positive()})
 	})
 }
 
-func (d *document) readPurposeShares(at string, n *yaml.Node) {
+func (d *document) readPurposeShares(v value) {
 	general := d.lines["annual_share"]
-	d.readByPurpose(at, n, policy.Purposes(), func(p policy.Purpose, v *yaml.Node) {
-		s, ok := d.share(joinPath(at, string(p)), v)
+	d.readByPurpose(v, policy.Purposes(), func(p policy.Purpose, v value) {
+		s, ok := v.share()
 		if ok && general != nil && s < d.rules.AnnualShare {
-			d.addProblem(v, joinPath(at, string(p)), "is lower than annual_share: a purpose may only raise the share (R-16)",
+			v.refuse("is lower than annual_share: a purpose may only raise the share (R-16)",
 				"低于annual_share：特定用途只能提高比例（R-16）")
 		}
 		d.rules.PurposeShares = append(d.rules.PurposeShares, policy.PurposeShare{Purpose: p, Share: s})
 	})
 }
 
-func (d *document) readScopes(at string, n *yaml.Node) {
-	d.readEntries(at, n, len(policy.Scopes())*2, func(key string, k, v *yaml.Node) {
-		if !slices.Contains(policy.Scopes(), policy.Scope(key)) {
-			d.unknownWord(joinPath(at, safeText(key)), k, key, joinWords(policy.Scopes()))
+func (d *document) readScopes(v value) {
+	v.readEntries(len(policy.Scopes())*2, func(key, entry value) {
+		if !checkWord(key, policy.Scopes()) {
 			return
 		}
-		d.lines[joinPath(at, key)] = k
+		d.lines[entry.at] = key.Node
 		d.rules.ScopePurposes = append(d.rules.ScopePurposes, policy.ScopePurposes{
-			Scope: policy.Scope(key), Purposes: readWords(d.reader, joinPath(at, key), v, policy.Purposes()),
+			Scope: policy.Scope(key.Value), Purposes: readWords(entry, policy.Purposes()),
 		})
 	})
 }
 
-func (d *document) readCommitment(at string, n *yaml.Node) {
+func (d *document) readCommitment(v value) {
 	c := &d.rules.Commitment
-	d.readMapping(at, n, []field{
-		{"version", true, func(at string, n *yaml.Node) {
-			if c.Version = d.text(at, n, DocumentMax); c.Version != "" && !policy.ValidVersion(c.Version) {
-				d.addProblem(n, at, "must have 1 to 64 characters from A-Z a-z 0-9 . _ -", "应为1至64个字符，可用A-Z a-z 0-9 . _ -")
+	v.readMapping([]field{
+		{"version", true, func(v value) {
+			if c.Version = v.text(DocumentMax); c.Version != "" && !policy.ValidVersion(c.Version) {
+				v.refuse("must have 1 to 64 characters from A-Z a-z 0-9 . _ -", "应为1至64个字符，可用A-Z a-z 0-9 . _ -")
 			}
 		}},
-		{"text", true, func(at string, n *yaml.Node) { c.Text = d.commitmentText(at, n) }},
-		{"text_zh", true, func(at string, n *yaml.Node) { c.TextZH = d.commitmentText(at, n) }},
+		{"text", true, func(v value) { c.Text = v.commitmentText() }},
+		{"text_zh", true, func(v value) { c.TextZH = v.commitmentText() }},
 	})
 }
 
 // commitmentText reads a text that persons sign.
-func (d *document) commitmentText(at string, n *yaml.Node) string {
-	s, ok := d.readScalar(at, n, "a string", "文本", tagText)
+func (v value) commitmentText() string {
+	s, ok := v.readScalar("a string", "文本", tagText)
 	if ok && !policy.ValidText(s) {
-		d.addProblem(n, at, "must be 1 to 20000 bytes without control or invisible characters",
+		v.refuse("must be 1 to 20000 bytes without control or invisible characters",
 			"应为1至20000字节，不得含控制字符或不可见字符")
 	}
 	return s
 }
 
-func (d *document) readPairs(at string, n *yaml.Node) {
-	if n.Kind == yaml.SequenceNode && len(n.Content) == 0 {
-		d.addProblem(n, at, "is empty: omit it to use the federation's directory, or set "+
+func (d *document) readPairs(v value) {
+	if v.Kind == yaml.SequenceNode && len(v.Content) == 0 {
+		v.refuse("is empty: omit it to use the federation's directory, or set "+
 			"purposes_by_scope.cross_province to [] to block other provinces",
 			"为空：不设名单请删除该项；不开放外省请将purposes_by_scope.cross_province设为[]")
 	}
 	lines := make(map[string][]policy.Pair)
-	d.readList(at, n, policy.PairsMax, func(at string, n *yaml.Node) {
+	v.readList(policy.PairsMax, func(v value) {
 		p := policy.Pair{}
 		before := len(d.problems)
-		d.readMapping(at, n, []field{
-			{"region", true, func(at string, n *yaml.Node) { p.Region = d.regionCode(at, n) }},
-			{"from", true, func(at string, n *yaml.Node) { p.From = d.date(at, n) }},
-			{"until", false, func(at string, n *yaml.Node) { p.Until = d.date(at, n) }},
+		v.readMapping([]field{
+			{"region", true, func(v value) { p.Region = v.regionCode() }},
+			{"from", true, func(v value) { p.From = v.date() }},
+			{"until", false, func(v value) { p.Until = v.date() }},
 		})
 		if len(d.problems) > before {
 			return
 		}
-		d.checkPair(at, n, p, lines[p.Region])
+		d.checkPair(v, p, lines[p.Region])
 		lines[p.Region] = append(lines[p.Region], p)
 		d.rules.Pairs = append(d.rules.Pairs, p)
 	})
 }
 
 // checkPair checks one pair against those of the same region before it.
-func (d *document) checkPair(at string, n *yaml.Node, p policy.Pair, others []policy.Pair) {
+func (d *document) checkPair(v value, p policy.Pair, others []policy.Pair) {
 	if policy.ScopeOf(d.rules.Region, p.Region) != policy.ScopeCrossProvince {
-		d.addProblem(n, at, "is a region of the same province, which needs no pair (R-04)", "是同省统筹区，无需列入（R-04）")
+		v.refuse("is a region of the same province, which needs no pair (R-04)", "是同省统筹区，无需列入（R-04）")
 	}
 	if p.Until != 0 && p.Until < p.From {
-		d.addProblem(n, at, "ends before it begins", "结束日期早于开始日期")
+		v.refuse("ends before it begins", "结束日期早于开始日期")
 	}
 	for _, o := range others {
 		if (o.Until == 0 || o.Until >= p.From) && (p.Until == 0 || p.Until >= o.From) {
-			d.addProblem(n, at, "overlaps another entry of the same region", "与同一统筹区的其他条目日期重叠")
+			v.refuse("overlaps another entry of the same region", "与同一统筹区的其他条目日期重叠")
 			return
 		}
 	}
 }
 
-func (d *document) readPremiums(at string, n *yaml.Node) {
-	d.readByPurpose(at, n, policy.PremiumPurposes(), func(purpose policy.Purpose, v *yaml.Node) {
+func (d *document) readPremiums(v value) {
+	d.readByPurpose(v, policy.PremiumPurposes(), func(purpose policy.Purpose, v value) {
 		p := policy.Premium{Purpose: purpose}
-		day := func(into *int) func(at string, n *yaml.Node) {
-			return func(at string, n *yaml.Node) {
-				*into, _ = parseScalar(d.reader, at, n, `a day of the year MM-DD, like "09-01"`, "日期MM-DD，如\"09-01\"",
+		day := func(into *int) func(v value) {
+			return func(v value) {
+				*into, _ = parseScalar(v, `a day of the year MM-DD, like "09-01"`, "日期MM-DD，如\"09-01\"",
 					date.ParseMonthDay)
 			}
 		}
-		d.readMapping(joinPath(at, string(purpose)), v, []field{
-			{"amount", true, func(at string, n *yaml.Node) { p.Amount = d.positive(at, n) }},
-			{"insured_year", false, func(at string, n *yaml.Node) {
-				p.InsuredYear = d.integer(at, n, policy.InsuredYearMin, policy.InsuredYearMax)
+		v.readMapping([]field{
+			{"amount", true, func(v value) { p.Amount = v.positive() }},
+			{"insured_year", false, func(v value) {
+				p.InsuredYear = v.integer(policy.InsuredYearMin, policy.InsuredYearMax)
 			}},
-			{"amount_max", false, func(at string, n *yaml.Node) {
-				if p.AmountMax = d.positive(at, n); p.AmountMax > 0 && p.AmountMax < p.Amount {
-					d.addProblem(n, at, "must not be less than amount", "不得小于 amount")
+			{"amount_max", false, func(v value) {
+				if p.AmountMax = v.positive(); p.AmountMax > 0 && p.AmountMax < p.Amount {
+					v.refuse("must not be less than amount", "不得小于 amount")
 				}
 			}},
-			{"mandates_off", false, func(at string, n *yaml.Node) { p.MandatesOff = d.boolean(at, n) }},
+			{"mandates_off", false, func(v value) { p.MandatesOff = v.boolean() }},
 			{"season_from", true, day(&p.SeasonFrom)},
 			{"season_to", true, day(&p.SeasonTo)},
 		})
@@ -254,48 +247,48 @@ func (d *document) readPremiums(at string, n *yaml.Node) {
 	})
 }
 
-func (d *document) readInstitutions(at string, n *yaml.Node) {
+func (d *document) readInstitutions(v value) {
 	first := map[string]int{}
 	kinds := policy.InstitutionKinds()
-	d.readList(at, n, policy.InstitutionsMax, func(at string, n *yaml.Node) {
+	v.readList(policy.InstitutionsMax, func(v value) {
 		var i policy.Institution
-		d.readMapping(at, n, []field{
-			{"code", true, func(at string, n *yaml.Node) {
-				if i.Code = d.text(at, n, DocumentMax); i.Code != "" && !policy.ValidInstitutionCode(i.Code) {
-					d.addProblem(n, at, "must have 1 to 32 characters from A-Z a-z 0-9", "应为1至32个字母或数字")
+		v.readMapping([]field{
+			{"code", true, func(v value) {
+				if i.Code = v.text(DocumentMax); i.Code != "" && !policy.ValidInstitutionCode(i.Code) {
+					v.refuse("must have 1 to 32 characters from A-Z a-z 0-9", "应为1至32个字母或数字")
 				}
 			}},
-			{"name", true, func(at string, n *yaml.Node) {
-				if i.Name = d.text(at, n, DocumentMax); i.Name != "" && !policy.ValidInstitutionName(i.Name) {
-					d.addProblem(n, at, "must be 1 to 100 characters on one line", "应为一行、1至100个字符")
+			{"name", true, func(v value) {
+				if i.Name = v.text(DocumentMax); i.Name != "" && !policy.ValidInstitutionName(i.Name) {
+					v.refuse("must be 1 to 100 characters on one line", "应为一行、1至100个字符")
 				}
 			}},
-			{"kind", true, func(at string, n *yaml.Node) { i.Kind = readWord(d.reader, at, n, kinds) }},
-			{"purposes", true, func(at string, n *yaml.Node) {
-				if i.Purposes = readWords(d.reader, at, n, policy.Purposes()); len(i.Purposes) == 0 {
-					d.addProblem(n, at, "must name at least one purpose", "至少应有一种用途")
+			{"kind", true, func(v value) { i.Kind = readWord(v, kinds) }},
+			{"purposes", true, func(v value) {
+				if i.Purposes = readWords(v, policy.Purposes()); len(i.Purposes) == 0 {
+					v.refuse("must name at least one purpose", "至少应有一种用途")
 				}
 			}},
 		})
 		if line, twice := first[i.Code]; twice && i.Code != "" {
-			d.addProblemf(n, at+".code", "%s appears twice (first in line %d)", "%s重复出现（首次在第%d行）", i.Code, line)
+			v.child("code", v.Node).refusef("%s appears twice (first in line %d)", "%s重复出现（首次在第%d行）", i.Code, line)
 		}
-		first[i.Code] = n.Line
+		first[i.Code] = v.Line
 		d.rules.Institutions = append(d.rules.Institutions, i)
 	})
 }
 
-func (d *document) readSources(at string, n *yaml.Node) {
-	d.readEntries(at, n, policy.SourcesMax, func(key string, k, v *yaml.Node) {
-		if !policy.ValidFigure(key) {
-			d.addProblem(k, joinPath(at, safeText(key)), "is not the name of a rule setting", "不是规则中的项目")
+func (d *document) readSources(v value) {
+	v.readEntries(policy.SourcesMax, func(key, entry value) {
+		if !policy.ValidFigure(key.Value) {
+			key.refuse("is not the name of a rule setting", "不是规则中的项目")
 			return
 		}
-		text, ok := d.readScalar(joinPath(at, key), v, "a string", "文本", tagText)
+		text, ok := entry.readScalar("a string", "文本", tagText)
 		if ok && !policy.ValidSource(text) {
-			d.addProblem(v, joinPath(at, key), "must be 1 to 300 characters", "应为1至300个字符")
+			entry.refuse("must be 1 to 300 characters", "应为1至300个字符")
 		}
-		d.rules.Sources = append(d.rules.Sources, policy.Source{Figure: key, Text: text})
+		d.rules.Sources = append(d.rules.Sources, policy.Source{Figure: key.Value, Text: text})
 	})
 }
 
