@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"gongji/gateway/internal/support/lists"
 )
 
 // depthMax bounds how deep values may be nested.
@@ -123,11 +125,7 @@ func stringifyScalars(v any, depth int) any {
 		if depth == 0 {
 			return x
 		}
-		out := make([]any, len(x))
-		for i, e := range x {
-			out[i] = stringifyScalars(e, depth-1)
-		}
-		return out
+		return lists.Map(x, func(e any) any { return stringifyScalars(e, depth-1) })
 	case Object:
 		if depth == 0 {
 			return x

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"gongji/gateway/internal/formats/mapping"
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -182,7 +183,7 @@ func (t *Table) checkTwins(u *usedColumn) error {
 }
 
 func hasRepeats(values []string) bool {
-	return len(slices.Compact(slices.Sorted(slices.Values(values)))) < len(values)
+	return len(lists.Distinct(values)) < len(values)
 }
 
 // rank orders the sheets of a workbook by how much they look like the list.
