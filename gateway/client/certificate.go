@@ -149,7 +149,7 @@ func (t *certifiedTransport) store(text []byte) error {
 
 // Certificate returns the certificate that the platform should use, and stores nothing.
 func (c *Client) Certificate(ctx context.Context) (PlatformCertificate, error) {
-	return askFor[PlatformCertificate](ctx, c, Request{Method: http.MethodGet, Path: certificatePath})
+	return get[PlatformCertificate](ctx, c, certificatePath)
 }
 
 // RenewCertificate reads the files of Options.Certificate again, and calls Certificate. It checks that a renewed

@@ -1,9 +1,6 @@
 package client
 
-import (
-	"context"
-	"net/http"
-)
+import "context"
 
 // Info says whether a region is recovering after a restore, and what it may have lost.
 type Info struct {
@@ -18,5 +15,5 @@ type Info struct {
 
 // Info returns whether the region is recovering after a restore, and what it may have lost.
 func (c *Client) Info(ctx context.Context) (Info, error) {
-	return askFor[Info](ctx, c, Request{Method: http.MethodGet, Path: "/v1/info"})
+	return get[Info](ctx, c, "/v1/info")
 }

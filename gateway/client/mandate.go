@@ -58,12 +58,12 @@ func mandatesPath(grantID string) string { return grantPath(grantID) + "/mandate
 
 // CreateMandate has the premium of the beneficiary collected under a grant, at the payer's home.
 func (c *Client) CreateMandate(ctx context.Context, grantID string, f MandateRequest) (Mandate, error) {
-	return askFor[Mandate](ctx, c, Request{Method: http.MethodPost, Path: mandatesPath(grantID), Body: f})
+	return post[Mandate](ctx, c, mandatesPath(grantID), f)
 }
 
 // Mandates lists the mandates of a grant with their results.
 func (c *Client) Mandates(ctx context.Context, grantID string) (MandateList, error) {
-	return askFor[MandateList](ctx, c, Request{Method: http.MethodGet, Path: mandatesPath(grantID)})
+	return get[MandateList](ctx, c, mandatesPath(grantID))
 }
 
 // EndMandates ends one mandate of a grant, or all of them if mandateID is empty.

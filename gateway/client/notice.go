@@ -98,12 +98,12 @@ func (c *Client) SetNoticeAddresses(ctx context.Context, f AddressRequest) (Addr
 
 // NoticeAddresses tells how far each address has come.
 func (c *Client) NoticeAddresses(ctx context.Context) (AddressList, error) {
-	return askFor[AddressList](ctx, c, Request{Method: http.MethodGet, Path: "/v1/notices/addresses"})
+	return get[AddressList](ctx, c, "/v1/notices/addresses")
 }
 
 // NoticeKeys returns the keys with which the region signs notices.
 func (c *Client) NoticeKeys(ctx context.Context) (RegionKeys, error) {
-	return askFor[RegionKeys](ctx, c, Request{Method: http.MethodGet, Path: "/v1/notices/keys"})
+	return get[RegionKeys](ctx, c, "/v1/notices/keys")
 }
 
 // NoticeText is what a region signs: at is the header Gongji-Time, sum the SM3 of the body. Nothing else that a region

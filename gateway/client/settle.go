@@ -117,7 +117,7 @@ func (c *Client) Reverse(ctx context.Context, bill PaymentRequest) Settlement {
 }
 
 func (c *Client) endBill(ctx context.Context, path string, bill PaymentRequest) Settlement {
-	r, err := askFor[BillResult](ctx, c, Request{Method: http.MethodPost, Path: path, Body: bill})
+	r, err := post[BillResult](ctx, c, path, bill)
 	if err == nil && (r.Result == "" || r.RequestID != bill.RequestID) {
 		err = errForeign
 	}

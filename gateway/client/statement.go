@@ -2,10 +2,7 @@ package client
 
 // This file has the JSON and the calls of statements and quotas.
 
-import (
-	"context"
-	"net/http"
-)
+import "context"
 
 // Words of a statement's role.
 const (
@@ -50,7 +47,7 @@ type Statement struct {
 
 // Statement returns one page; ask again with its NextCursor while there is one.
 func (c *Client) Statement(ctx context.Context, f StatementRequest) (Statement, error) {
-	return askFor[Statement](ctx, c, Request{Method: http.MethodPost, Path: "/v1/statements", Body: f})
+	return post[Statement](ctx, c, "/v1/statements", f)
 }
 
 // QuotaRequest is the body of POST /v1/quotas, at the payer's home. Limit and Cursor are those of the grants.
@@ -115,5 +112,5 @@ type Quota struct {
 
 // Quota returns what is left, with one page of the grants.
 func (c *Client) Quota(ctx context.Context, f QuotaRequest) (Quota, error) {
-	return askFor[Quota](ctx, c, Request{Method: http.MethodPost, Path: "/v1/quotas", Body: f})
+	return post[Quota](ctx, c, "/v1/quotas", f)
 }

@@ -2,10 +2,7 @@ package client
 
 // This file has the calls that tell a beneficiary which grants can pay, and in which regions.
 
-import (
-	"context"
-	"net/http"
-)
+import "context"
 
 // ReasonNoActiveGrant is the code of a DeclineReason if the patient has no grant that can be used.
 const ReasonNoActiveGrant = "no_active_grant"
@@ -61,7 +58,7 @@ type Summary struct {
 
 // Summary returns what a beneficiary can use. Call it in the beneficiary's home region.
 func (c *Client) Summary(ctx context.Context, f SummaryRequest) (Summary, error) {
-	return askFor[Summary](ctx, c, Request{Method: http.MethodPost, Path: "/v1/beneficiaries/summary", Body: f})
+	return post[Summary](ctx, c, "/v1/beneficiaries/summary", f)
 }
 
 // MemberRegion is a member of the federation.
@@ -79,5 +76,5 @@ type RegionList struct {
 
 // Regions returns the members of the federation, including the region that responds.
 func (c *Client) Regions(ctx context.Context) (RegionList, error) {
-	return askFor[RegionList](ctx, c, Request{Method: http.MethodGet, Path: "/v1/regions"})
+	return get[RegionList](ctx, c, "/v1/regions")
 }

@@ -2,10 +2,7 @@ package client
 
 // This file has the JSON and the calls of top-ups, which add money to the wallet of a grant.
 
-import (
-	"context"
-	"net/http"
-)
+import "context"
 
 // The statuses of a top-up.
 const (
@@ -41,10 +38,10 @@ func topUpsPath(grantID string) string { return grantPath(grantID) + "/top-ups" 
 // CreateTopUp adds an amount to the wallet of a grant, at the payer's home. Check the status of the result. If it is
 // TopUpRequested, send the same request again later, or call TopUps.
 func (c *Client) CreateTopUp(ctx context.Context, grantID string, f TopUpRequest) (TopUp, error) {
-	return askFor[TopUp](ctx, c, Request{Method: http.MethodPost, Path: topUpsPath(grantID), Body: f})
+	return post[TopUp](ctx, c, topUpsPath(grantID), f)
 }
 
 // TopUps lists the top-ups of a grant. A limit that was given when the grant was created is the first one.
 func (c *Client) TopUps(ctx context.Context, grantID string) (TopUpList, error) {
-	return askFor[TopUpList](ctx, c, Request{Method: http.MethodGet, Path: topUpsPath(grantID)})
+	return get[TopUpList](ctx, c, topUpsPath(grantID))
 }

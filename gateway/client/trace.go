@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"encoding/json"
-	"net/http"
 )
 
 // Trace is a payment's way through all regions (R-27), oldest first.
@@ -28,10 +27,10 @@ type TraceEvent struct {
 
 // Trace reads a payment's way through all regions, at its visit region.
 func (c *Client) Trace(ctx context.Context, paymentID string) (Trace, error) {
-	return askFor[Trace](ctx, c, Request{Method: http.MethodGet, Path: paymentPath(paymentID) + "/trace"})
+	return get[Trace](ctx, c, paymentPath(paymentID)+"/trace")
 }
 
 // Evidence reads the bundle that `gateway evidence verify` checks. Its bytes are to be kept as they are.
 func (c *Client) Evidence(ctx context.Context, paymentID string) (json.RawMessage, error) {
-	return askFor[json.RawMessage](ctx, c, Request{Method: http.MethodGet, Path: paymentPath(paymentID) + "/evidence"})
+	return get[json.RawMessage](ctx, c, paymentPath(paymentID)+"/evidence")
 }
