@@ -13,6 +13,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/internal/bilingual"
 )
@@ -26,11 +27,7 @@ func adviseWords(words ...string) bilingual.Text {
 }
 
 func wordsOf[T any](values []T) []string {
-	words := make([]string, len(values))
-	for i, v := range values {
-		words[i] = fmt.Sprint(v)
-	}
-	return words
+	return lists.Map(values, func(v T) string { return fmt.Sprint(v) })
 }
 
 // wholeRequest is the field of a 400 that is about no single one.

@@ -14,11 +14,11 @@ import (
 //
 // The request's own digest is always that of the body as it was sent. So an identical retry is recognized however the
 // directory has changed since.
-func (s *Server) resolvedDigest(c *call, body *node) *ledger.ResolvedDigest {
-	if !s.replaceAliases(body) {
+func (c *call) resolvedDigest(body *node) *ledger.ResolvedDigest {
+	if !c.replaceAliases(body) {
 		return nil
 	}
-	return &ledger.ResolvedDigest{Digest: requestDigest(s.hash, c.r.Method, c.r.URL.Path, body)}
+	return &ledger.ResolvedDigest{Digest: requestDigest(c.Hasher, c.r.Method, c.r.URL.Path, body)}
 }
 
 // replaceAliases reports whether it has replaced the value of any field named region.
@@ -31,7 +31,7 @@ func (s *Server) replaceAliases(n *node) bool {
 			continue
 		}
 		sent := strings.TrimSpace(item.text)
-		if member, err := s.service.ResolveRegion(sent, ""); err == nil && member != sent && person.ValidRegion(sent) {
+		if member, err := s.Service.ResolveRegion(sent, ""); err == nil && member != sent && person.ValidRegion(sent) {
 			item.text, replaced = member, true
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -89,23 +90,15 @@ type keyState struct {
 
 // auth identifies callers. It asks for the key in force at every request.
 type auth struct {
-	region   string
-	unsigned bool
-	keys     func(id string) *Platform // nil: unknown
-	hash     Hasher
-	clock    func() time.Time
-	random   func() uint64
-	term     term
+	Deps
+	term term
 
 	mu        sync.Mutex
 	keyStates map[string]*keyState // of keys that have signed: at most as many as are registered
 }
 
 func newAuth(d Deps) *auth {
-	return &auth{
-		region: d.Region, unsigned: d.UnsignedAllowed, hash: d.Hasher, clock: d.Clock, keys: d.Keys, random: d.Attempt,
-		keyStates: map[string]*keyState{}, term: term{fetch: d.FetchReads},
-	}
+	return &auth{Deps: d, keyStates: map[string]*keyState{}, term: term{fetch: d.FetchReads}}
 }
 
 // claim is the key, time, nonce and signature that a request carries, not yet checked.
@@ -134,14 +127,14 @@ func (r *claimRefusal) apiError() *Error {
 func (a *auth) identifyCaller(r *http.Request, body []byte, op Operation) (Caller, *claimRefusal) {
 	h := r.Header
 	if h.Get(headerKey) == "" && h.Get(headerSignature) == "" && h.Get(headerTime) == "" && h.Get(headerNonce) == "" {
-		if !a.unsigned {
+		if !a.UnsignedAllowed {
 			return Caller{}, &claimRefusal{code.Unauthenticated, "unsigned", "", adviseMissing(headerKey)}
 		}
 		return Caller{Platform: UnsignedPlatform, Unsigned: true}, nil
 	}
 	// Form and time are answered alike for every key, so that they do not tell which keys exist.
-	c, wrong := readClaim(h, a.clock())
-	c.key = a.keys(h.Get(headerKey))
+	c, wrong := readClaim(h, a.Clock())
+	c.key = a.Keys(h.Get(headerKey))
 	switch {
 	case wrong != nil && c.key != nil:
 		wrong.key = c.key.KeyID
@@ -151,9 +144,9 @@ func (a *auth) identifyCaller(r *http.Request, body []byte, op Operation) (Calle
 	case c.key == nil:
 		return Caller{}, &claimRefusal{code.Unauthenticated, "unknown_key", "", adviseClaim("unknown_key", op)}
 	}
-	c.message = messageToSign(r, body, a.hash)
+	c.message = messageToSign(r, body, a.Hasher)
 	if op.Write {
-		c.request = evidenceOf(r, a.hash.Sum(body), c.sig)
+		c.request = evidenceOf(r, a.Hasher.Sum(body), c.sig)
 	}
 	return a.checkClaim(c, peerOf(r), op)
 }
@@ -161,14 +154,14 @@ func (a *auth) identifyCaller(r *http.Request, body []byte, op Operation) (Calle
 // checkClaim checks a claim against the key in force. The signature is verified before rate and nonces are touched, so
 // that nobody without the key can use up a platform's rate or block its nonces.
 func (a *auth) checkClaim(c claim, at peer, op Operation) (Caller, *claimRefusal) {
-	now := a.clock()
+	now := a.Clock()
 	wrong := func(code code.Code, reason string) (Caller, *claimRefusal) {
 		return Caller{}, &claimRefusal{code, reason, c.key.KeyID, adviseClaim(reason, op)}
 	}
 	if !c.key.isUsable(now) {
 		return wrong(code.Unauthenticated, "key_not_in_force")
 	}
-	if off := now.Sub(c.at); off > nonceWindow || off < -nonceWindow {
+	if now.Sub(c.at).Abs() > nonceWindow {
 		return Caller{}, &claimRefusal{code.StaleRequest, "time", c.key.KeyID, adviseClock(c.at, now)}
 	}
 	if err := c.key.Verifier.Verify(c.message, c.sig); errors.Is(err, crypto.ErrAway) {
@@ -182,8 +175,8 @@ func (a *auth) checkClaim(c claim, at peer, op Operation) (Caller, *claimRefusal
 	if !op.Write && !a.term.knowsReadsOf(c.at) {
 		return wrong(code.StaleRequest, "before_term") // the leader before had its nonce in memory only
 	}
-	signed := access.RequestAuth{Key: c.key.KeyID, At: c.at, Attempt: a.random(), Request: c.request}
-	sum := a.hash.Sum(append(append([]byte(c.key.KeyID), 0), c.nonce...))
+	signed := access.RequestAuth{Key: c.key.KeyID, At: c.at, Attempt: a.Attempt(), Request: c.request}
+	sum := a.Hasher.Sum(append(append([]byte(c.key.KeyID), 0), c.nonce...))
 	copy(signed.Nonce[:], sum[:])
 	if code, reason := a.checkRateAndNonce(c.key, &signed, op, now); code != "" {
 		return wrong(code, reason)
@@ -191,7 +184,7 @@ func (a *auth) checkClaim(c claim, at peer, op Operation) (Caller, *claimRefusal
 	switch {
 	case !op.Write && !a.term.recordRead(signed.Nonce, c.at):
 		return wrong(code.StaleRequest, "replay")
-	case c.key.Region != a.region:
+	case c.key.Region != a.Region:
 		return wrong(code.RegionMismatch, "region")
 	case !mayAsk(c.key.Roles, op):
 		return wrong(code.Forbidden, "role")
@@ -238,7 +231,7 @@ func messageToSign(r *http.Request, body []byte, hash Hasher) []byte {
 
 // requestTarget is path?query as it was sent, which is what was signed.
 func requestTarget(r *http.Request) string {
-	if len(r.RequestURI) > 0 && r.RequestURI[0] == '/' {
+	if strings.HasPrefix(r.RequestURI, "/") {
 		return r.RequestURI
 	}
 	return r.URL.RequestURI()
@@ -251,8 +244,8 @@ func validNonce(s string) bool {
 // auditRefusal counts a refusal and writes it to the audit log, with a reason that holds nothing of the request.
 func (s *Server) auditRefusal(event, reason string, attrs ...slog.Attr) {
 	s.metrics.refused.WithLabelValues(reason).Inc()
-	if s.writeAudit != nil {
-		s.writeAudit(event, append(attrs, slog.String("reason", reason))...)
+	if s.Audit != nil {
+		s.Audit(event, append(attrs, slog.String("reason", reason))...)
 	}
 }
 

@@ -6,7 +6,6 @@ package api
 // They do not use answerWrite, because a rejection is a result here, and a retry can still have work to do.
 
 import (
-	"cmp"
 	"context"
 	"iter"
 	"net/http"
@@ -44,7 +43,7 @@ type BillOutcome struct {
 	Began   bool // Began means that the call has created the request's payment, or has closed an unknown request.
 }
 
-func settlePayment(ctx context.Context, s *Server, c *call) (answer, error) {
+func settlePayment(ctx context.Context, c *call) (answer, error) {
 	var wait time.Duration
 	query := &form{}
 	if values := c.r.URL.Query()["wait"]; len(values) > 0 {
@@ -53,24 +52,24 @@ func settlePayment(ctx context.Context, s *Server, c *call) (answer, error) {
 	if query.formError != nil {
 		return answer{}, query.formError
 	}
-	r, err := s.readBillRequest(ctx, c, (*object).readCashTerms)
+	r, err := c.readBillRequest(ctx, (*object).readCashTerms)
 	if err != nil {
 		return answer{}, err
 	}
-	out, err := s.service.Settle(ctx, r, wait)
+	out, err := c.Service.Settle(ctx, r, wait)
 	a, err := answerBill(c, &out, err)
 	if err == nil {
-		s.observeSettlement(&out, &a)
+		c.observeSettlement(&out, &a)
 	}
 	return a, err
 }
 
-func reversePayment(ctx context.Context, s *Server, c *call) (answer, error) {
-	r, err := s.readBillRequest(ctx, c, (*object).readBillName)
+func reversePayment(ctx context.Context, c *call) (answer, error) {
+	r, err := c.readBillRequest(ctx, (*object).readBillName)
 	if err != nil {
 		return answer{}, err
 	}
-	out, err := s.service.Reverse(ctx, r)
+	out, err := c.Service.Reverse(ctx, r)
 	return answerBill(c, &out, err)
 }
 
@@ -90,12 +89,12 @@ func (o *object) readCashTerms() {
 
 // readBillRequest parses a stored payment request. An error in the fields that readNeeded reads rejects the call,
 // because no result can be given without them. Settle also rejects a missing, unknown or wrongly typed field.
-func (s *Server) readBillRequest(ctx context.Context, c *call, readNeeded func(*object)) (*BillRequest, error) {
+func (c *call) readBillRequest(ctx context.Context, readNeeded func(*object)) (*BillRequest, error) {
 	body, err := parseJSON(c.body, false)
 	if err != nil {
 		return nil, err
 	}
-	whole := s.newForm()
+	whole := c.newForm()
 	o := whole.rootObject(&body)
 	id := o.requestID()
 	if whole.formError != nil {
@@ -103,31 +102,31 @@ func (s *Server) readBillRequest(ctx context.Context, c *call, readNeeded func(*
 	}
 	c.subject.request = id
 	// The digest comes first, because reading a code trims the spaces around it.
-	r := &BillRequest{Key: s.newBillKey(c, id, &body)}
-	r.Variants = s.varyConfirm(c, r.Key)
+	r := &BillRequest{Key: c.newBillKey(id, &body)}
+	r.Variants = c.varyConfirm(r.Key)
 	r.Order = o.paymentOrder()
 	o.refuseUnknown()
 	if c.operation == settleID && whole.formError != nil {
 		return nil, whole.formError
 	}
-	invalid := cmp.Or(whole.formError, whole.valueError)
+	invalid := whole.err()
 	if invalid != nil { // A form keeps only its first error, so the needed fields are read again.
-		needed := s.newForm()
+		needed := c.newForm()
 		readNeeded(needed.rootObject(&body))
-		if err = cmp.Or(needed.formError, needed.valueError); err != nil {
+		if err = needed.err(); err != nil {
 			return nil, err
 		}
 	}
-	if err = s.checkInstitution(c, r.Order.Institution); err != nil {
+	if err = c.checkInstitution(r.Order.Institution); err != nil {
 		return nil, err
 	}
 	if invalid == nil {
-		invalid = s.checkDecideWithin(ctx, r.Order.DecideWithin)
+		invalid = c.checkDecideWithin(ctx, r.Order.DecideWithin)
 	}
 	if r.Order.Amount == 0 {
 		invalid = code.RefuseWith(code.InvalidAmount, "/amount", "There is nothing to pay.", "没有需要支付的金额。")
 	}
-	r.Invalid = s.explainInvalid(invalid)
+	r.Invalid = c.explainInvalid(invalid)
 	return r, nil
 }
 
@@ -147,17 +146,17 @@ func (s *Server) explainInvalid(err error) error {
 }
 
 // newBillKey returns the key that POST /v1/payments computes for a body. It replaces the aliases in the body.
-func (s *Server) newBillKey(c *call, id string, body *node) ledger.Request {
+func (c *call) newBillKey(id string, body *node) ledger.Request {
 	key := ledger.Request{Platform: c.caller.Platform, ID: id, Auth: c.caller.Signed}
-	key.Digest = requestDigest(s.hash, http.MethodPost, paymentsPath, body)
-	if s.replaceAliases(body) {
-		key.Resolved = &ledger.ResolvedDigest{Digest: requestDigest(s.hash, http.MethodPost, paymentsPath, body)}
+	key.Digest = requestDigest(c.Hasher, http.MethodPost, paymentsPath, body)
+	if c.replaceAliases(body) {
+		key.Resolved = &ledger.ResolvedDigest{Digest: requestDigest(c.Hasher, http.MethodPost, paymentsPath, body)}
 	}
 	return key
 }
 
 // varyConfirm returns BillRequest.Variants. Nearly every caller stops at the first, so the others are computed late.
-func (s *Server) varyConfirm(c *call, sent ledger.Request) iter.Seq[ledger.Request] {
+func (c *call) varyConfirm(sent ledger.Request) iter.Seq[ledger.Request] {
 	return func(yield func(ledger.Request) bool) {
 		more := yield(sent)
 		for _, mode := range []string{"", client.ConfirmAuto, client.ConfirmManual} {
@@ -166,7 +165,7 @@ func (s *Server) varyConfirm(c *call, sent ledger.Request) iter.Seq[ledger.Reque
 			}
 			body, _ := parseJSON(c.body, false) // It has been parsed before.
 			body.setText("confirm", mode)
-			more = yield(s.newBillKey(c, sent.ID, &body))
+			more = yield(c.newBillKey(sent.ID, &body))
 		}
 	}
 }
@@ -202,7 +201,7 @@ func (s *Server) observeSettlement(out *BillOutcome, a *answer) {
 	case !out.Began:
 	case out.Payment != nil:
 		s.metrics.payments.count(out.Payment)
-	case s.rejected != nil:
-		s.rejected(code.Code(out.Reason))
+	case s.PaymentRejected != nil:
+		s.PaymentRejected(code.Code(out.Reason))
 	}
 }

@@ -3,7 +3,6 @@ package api
 // This file makes the digest by which a repeated request is recognized, whatever its white space and order of keys.
 
 import (
-	"encoding/binary"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,10 +20,8 @@ type Hasher interface {
 func requestDigest(h Hasher, method, path string, body *node) [32]byte {
 	const usual = 640 // bytes of a payment's request
 	head := make([]byte, 0, usual)
-	head = binary.AppendUvarint(head, uint64(len(method)))
-	head = append(head, method...)
-	head = binary.AppendUvarint(head, uint64(len(path)))
-	head = append(head, path...)
+	head = appendText(head, method)
+	head = appendText(head, path)
 	if body != nil {
 		head = appendCanonical(head, body)
 	}

@@ -40,7 +40,7 @@ func errNoCertificate() *Error {
 }
 
 // approveCertificate is the leader's part of the call. See answerCertificate for the rest.
-func approveCertificate(_ context.Context, _ *Server, c *call) (answer, error) {
+func approveCertificate(_ context.Context, c *call) (answer, error) {
 	if c.caller.Unsigned {
 		return answer{}, errNoCertificate()
 	}
@@ -49,7 +49,7 @@ func approveCertificate(_ context.Context, _ *Server, c *call) (answer, error) {
 
 // warnOfExpiry also closes a connection that has outlived its certificate, because TLS checks it only once.
 func (s *Server) warnOfExpiry(w http.ResponseWriter, leaf *x509.Certificate) {
-	left := leaf.NotAfter.Sub(s.clock())
+	left := leaf.NotAfter.Sub(s.Clock())
 	if left <= threshold.Expiry {
 		w.Header().Set(headerExpires, client.FormatTime(leaf.NotAfter))
 	}
@@ -60,7 +60,7 @@ func (s *Server) warnOfExpiry(w http.ResponseWriter, leaf *x509.Certificate) {
 
 // directCertificate returns nil behind a front, where the certificate of the connection is not the platform's.
 func (s *Server) directCertificate(r *http.Request) *x509.Certificate {
-	if s.certificates == nil || r.Context().Value(frontKey{}) != nil {
+	if s.Certificates == nil || r.Context().Value(frontKey{}) != nil {
 		return nil
 	}
 	return clientCertificate(r.TLS)
@@ -73,14 +73,14 @@ func (s *Server) noteCertificate(r *http.Request, body []byte, a answer) {
 		return
 	}
 	if isNational(r) {
-		if s.certificates.IsNoted(leaf) { // which saves parsing the envelope again
+		if s.Certificates.IsNoted(leaf) { // which saves parsing the envelope again
 			return
 		}
 		envelope, _ := national.ReadEnvelope(body) // The leader has read it.
 		key = envelope.AppID
 	}
 	if key != "" {
-		s.certificates.NoteUse(key, leaf)
+		s.Certificates.NoteUse(key, leaf)
 	}
 }
 
@@ -90,16 +90,16 @@ func (s *Server) answerCertificate(ctx context.Context, r *http.Request) answer 
 		return s.refusalAnswer(errNoCertificate())
 	}
 	// A follower renews from its own state, which must have the key that the leader has approved, and the newest CA.
-	if err := s.log.Read(ctx, func(consensus.Reader) error { return nil }); err != nil {
+	if err := s.Log.Read(ctx, func(consensus.Reader) error { return nil }); err != nil {
 		return s.refusalAnswer(apiError(err, false))
 	}
-	a, err := answerWith(s.certificates.Renew(r.Header.Get(headerKey), r.TLS.PeerCertificates))
+	a, err := answerWith(s.Certificates.Renew(r.Header.Get(headerKey), r.TLS.PeerCertificates))
 	if err == nil {
 		return a
 	}
 	refused := apiError(err, false)
 	if refused.Code == codeInternal {
-		s.logger.ErrorContext(ctx, "failed to renew the certificate of a platform", slog.Any("error", err))
+		s.Logger.ErrorContext(ctx, "failed to renew the certificate of a platform", slog.Any("error", err))
 	}
 	return s.refusalAnswer(refused)
 }

@@ -40,12 +40,12 @@ type billOrder struct {
 	Chinese     bool   `json:"chinese"`
 }
 
-func getDailyBill(_ context.Context, s *Server, c *call) (answer, error) {
+func getDailyBill(_ context.Context, c *call) (answer, error) {
 	var q ledger.DayQuery
 	headings, day := "", path.Base(c.r.URL.Path)
-	err := s.readQuery(c, func(o *object) {
+	err := c.readQuery(func(o *object) {
 		headings = o.word("headings", optional, client.HeadingsEnglish, client.HeadingsChinese)
-		s.readDayOwner(c, o, &q)
+		c.readDayOwner(o, &q)
 	})
 	return answerWith(billOrder{q.Platform, q.Institution, day, headings == client.HeadingsChinese}, err)
 }
@@ -91,10 +91,10 @@ func (s *Server) sendBill(w http.ResponseWriter, r *http.Request, allowed []byte
 	if file.first.Recovered {
 		w.Header().Set("Gongji-Recovered", "true")
 	}
-	w.Header().Set("Content-Disposition", `attachment; filename="gongji-`+s.region+"-"+day.String()+`.csv"`)
+	w.Header().Set("Content-Disposition", `attachment; filename="gongji-`+s.Region+"-"+day.String()+`.csv"`)
 	s.sendAnswer(w, answer{status: http.StatusOK, contentType: "text/csv; charset=utf-8"})
 	if _, err = file.write(w); err != nil {
-		s.logger.WarnContext(ctx, "failed to send the complete daily bill", slog.Any("error", err))
+		s.Logger.WarnContext(ctx, "failed to send the complete daily bill", slog.Any("error", err))
 		panic(http.ErrAbortHandler) // net/http breaks the connection, so that no client takes a part for the whole
 	}
 	return nil
@@ -108,7 +108,7 @@ func (s *Server) readBillPage(ctx context.Context, w http.ResponseWriter, q ledg
 	var page DayPage[BillRow]
 	var err error
 	s.holdBack(ctx, func() hindrance {
-		page, err = s.service.BillOfDay(ctx, q, billPage)
+		page, err = s.Service.BillOfDay(ctx, q, billPage)
 		return findHindrance(err)
 	})
 	return page, err

@@ -17,35 +17,35 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-func listPayments(ctx context.Context, s *Server, c *call) (answer, error) {
-	q, limit, err := s.readDayQuery(c, ledger.ListPayments, wordsOf(payment.States()))
+func listPayments(ctx context.Context, c *call) (answer, error) {
+	q, limit, err := c.readDayQuery(ledger.ListPayments, wordsOf(payment.States()))
 	if err != nil {
 		return answer{}, err
 	}
 	return answerPage(limit, func(limit int) (any, error) {
-		page, err := s.service.PaymentsOfDay(ctx, q, limit)
+		page, err := c.Service.PaymentsOfDay(ctx, q, limit)
 		return client.PaymentList{
 			Payments: page.Items, NextCursor: page.nextCursor(), Totals: page.Totals, DayOver: &page.Over,
 		}, err
 	})
 }
 
-func listRefundsOfDay(ctx context.Context, s *Server, c *call) (answer, error) {
-	q, limit, err := s.readDayQuery(c, ledger.ListRefunds, wordsOf(refund.States()))
+func listRefundsOfDay(ctx context.Context, c *call) (answer, error) {
+	q, limit, err := c.readDayQuery(ledger.ListRefunds, wordsOf(refund.States()))
 	if err != nil {
 		return answer{}, err
 	}
 	return answerPage(limit, func(limit int) (any, error) {
-		page, err := s.service.RefundsOfDay(ctx, q, limit)
+		page, err := c.Service.RefundsOfDay(ctx, q, limit)
 		return client.RefundList{
 			Refunds: page.Items, NextCursor: page.nextCursor(), Totals: page.Totals, DayOver: &page.Over,
 		}, err
 	})
 }
 
-func (s *Server) readDayQuery(c *call, list ledger.DayList, statuses []string) (ledger.DayQuery, int, error) {
+func (c *call) readDayQuery(list ledger.DayList, statuses []string) (ledger.DayQuery, int, error) {
 	q, limit := ledger.DayQuery{List: list}, 0
-	err := s.readQuery(c, func(o *object) {
+	err := c.readQuery(func(o *object) {
 		q.Day, q.Status = o.date("day"), o.word("status", optional, statuses...)
 		var cursor string
 		if limit, cursor = o.pageOptions(); cursor != "" {
@@ -56,18 +56,18 @@ func (s *Server) readDayQuery(c *call, list ledger.DayList, statuses []string) (
 				o.form.refuseValue(code.Refuse(code.InvalidRequest, "/cursor"))
 			}
 		}
-		s.readDayOwner(c, o, &q)
+		c.readDayOwner(o, &q)
 	})
 	c.subject.list = nameList(q)
 	return q, limit, err
 }
 
 // readDayOwner reads whose list is asked for: the caller's, or that of a platform for which its key works.
-func (s *Server) readDayOwner(c *call, o *object, q *ledger.DayQuery) {
+func (c *call) readDayOwner(o *object, q *ledger.DayQuery) {
 	q.Institution = o.label("institution", optional)
 	q.Platform = cmp.Or(o.label("platform", optional), c.caller.Platform)
-	if !s.mayReach(c.caller, q.Platform, reachPayments) {
-		o.form.refuseValue(s.refuseOtherMaker(c, "")) // the name is the caller's text, and stays out of the audit log
+	if !c.mayReach(c.caller, q.Platform, reachPayments) {
+		o.form.refuseValue(c.refuseOtherMaker("")) // the name is the caller's text, and stays out of the audit log
 	}
 }
 

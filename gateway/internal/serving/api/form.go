@@ -16,6 +16,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -63,6 +64,9 @@ func (f *form) refuseValue(refusal error) {
 		f.valueError = refusal
 	}
 }
+
+// err returns the first error of the form, or else the first one of a value.
+func (f *form) err() error { return cmp.Or(f.formError, f.valueError) }
 
 // presence says whether a field is required.
 type presence bool
@@ -126,6 +130,11 @@ func isCode(key string) bool {
 
 func (o *object) pointer(key string) string { return o.at + "/" + key }
 
+// refuseMember refuses the value of a member as an invalid request.
+func (o *object) refuseMember(key, detail, detailZH string) {
+	o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer(key), detail, detailZH))
+}
+
 // refuseUnknown refuses members that were not read: they are unknown.
 func (o *object) refuseUnknown() {
 	for _, key := range o.node.keys {
@@ -134,7 +143,7 @@ func (o *object) refuseUnknown() {
 			if isPlainKey(key) {
 				field = o.pointer(key)
 			}
-			known := cmp.Or(strings.Join(slices.Compact(slices.Sorted(slices.Values(o.usedKeys))), ", "), "-")
+			known := cmp.Or(strings.Join(lists.Distinct(o.usedKeys), ", "), "-")
 			o.form.setFormError(field,
 				"The request has an unknown field. The fields allowed here are: "+known+".", "存在未知字段，此处可用："+known+"。")
 			return
@@ -248,7 +257,7 @@ func readWord[T ~string](o *object, key string, m presence, known []T) T {
 	word := T(o.text(key, m))
 	if o.has(key) && !slices.Contains(known, word) {
 		a := adviseWords(wordsOf(known)...)
-		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer(key), a.EN, a.ZH))
+		o.refuseMember(key, a.EN, a.ZH)
 	}
 	return word
 }
@@ -262,7 +271,7 @@ func (o *object) printable(key string, m presence, most int) string {
 	if o.has(key) && !isPrintable(text, most) {
 		a := advisef("The value must have 1 to %d printable characters, without tabs, line breaks or full-width spaces.",
 			"须为 1 至 %d 个可见字符，不得含制表符、换行或全角空格。", most)
-		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer(key), a.EN, a.ZH))
+		o.refuseMember(key, a.EN, a.ZH)
 	}
 	return text
 }

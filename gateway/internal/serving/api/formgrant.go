@@ -18,7 +18,7 @@ func (o *object) grantRequest() grant.Request {
 		PerPaymentLimit: o.optionalLimit("per_payment_limit"), AnnualLimit: o.optionalLimit("annual_limit"),
 		Limit: o.optionalLimit("limit"), MonthlyLimit: o.optionalLimit("monthly_limit"),
 	}
-	if o.form.formError != nil || o.form.valueError != nil {
+	if o.form.err() != nil {
 		return grant.Request{}
 	}
 	r, err := grant.Parse(in, o.form.today)

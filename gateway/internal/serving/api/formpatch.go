@@ -5,7 +5,6 @@ package api
 import (
 	"strconv"
 
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/grant"
 )
 
@@ -20,7 +19,7 @@ func (o *object) grantPatch() grant.Patch {
 		Status:          o.patchChange("status", o.optionalText),
 	}
 	o.readRemovals(&in)
-	if o.form.formError != nil || o.form.valueError != nil {
+	if o.form.err() != nil {
 		return grant.Patch{}
 	}
 	p, err := grant.ParsePatch(in, o.form.today)
@@ -62,10 +61,10 @@ func (o *object) readRemovals(in *grant.PatchInput) {
 	for i := range named.items {
 		c := can[named.items[i].text]
 		if named.items[i].kind != kindString || c == nil || c.Set {
-			o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer("remove")+"/"+strconv.Itoa(i),
+			o.refuseMember("remove/"+strconv.Itoa(i),
 				"Only valid_until, per_payment_limit, monthly_limit and annual_limit can be removed. List each field once, "+
 					"and do not also give it a new value.",
-				"可取消的字段为 valid_until、per_payment_limit、monthly_limit、annual_limit，每个只能列一次，且不得同时赋值。"))
+				"可取消的字段为 valid_until、per_payment_limit、monthly_limit、annual_limit，每个只能列一次，且不得同时赋值。")
 			return
 		}
 		*c = grant.Change{Set: true, Null: true}

@@ -3,6 +3,7 @@ package api
 // This file reads the bodies of calls about payments.
 
 import (
+	"strconv"
 	"time"
 
 	"gongji/gateway/client"
@@ -48,11 +49,11 @@ func (o *object) insuredYear(purpose policy.Purpose) int {
 	switch {
 	case year == 0:
 	case !purpose.Premium():
-		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer("insured_year"),
-			"Only a premium has an insured year. Remove insured_year.", "只有缴纳保费才有参保年度，请删去 insured_year。"))
+		o.refuseMember("insured_year",
+			"Only a premium has an insured year. Remove insured_year.", "只有缴纳保费才有参保年度，请删去 insured_year。")
 	case year < now-1 || year > now+1:
-		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer("insured_year"),
-			"insured_year must be the previous, the current or the next calendar year.", "参保年度须为上一年、当年或下一年。"))
+		o.refuseMember("insured_year",
+			"insured_year must be the previous, the current or the next calendar year.", "参保年度须为上一年、当年或下一年。")
 	}
 	return year
 }
@@ -71,7 +72,7 @@ func (o *object) decideWithin() time.Duration {
 func (o *object) grantIDs() []string {
 	ids := o.idList("grants", optional)
 	if o.has("grants") && len(ids) == 0 {
-		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, "/grants", "The list must not be empty.", "列表不能为空。"))
+		o.refuseMember("grants", "The list must not be empty.", "列表不能为空。")
 	}
 	return ids
 }
@@ -114,8 +115,8 @@ func anyNumber(text string) (person.Number, bool) {
 func (o *object) visitDate() date.Date {
 	day := o.date("visit_date")
 	if day.Valid() && (day > o.form.today || day < o.form.today.AddDays(-visitDaysMax)) {
-		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer("visit_date"),
-			"visit_date must not be in the future or more than 400 days in the past.", "就诊日期不得晚于今日或早于400天前。"))
+		o.refuseMember("visit_date",
+			"visit_date must not be in the future or more than 400 days in the past.", "就诊日期不得晚于今日或早于400天前。")
 	}
 	return day
 }
@@ -172,15 +173,9 @@ func waitForm(f *form, values []string) time.Duration {
 	if len(values) == 0 {
 		return waitStandard
 	}
-	if len(values) == 1 && values[0] != "" && len(values[0]) <= 2 {
-		seconds, ok := 0, true
-		for _, c := range values[0] {
-			ok = ok && c >= '0' && c <= '9'
-			seconds = seconds*10 + int(c-'0')
-		}
-		if ok && seconds <= waitMax {
-			return time.Duration(seconds) * time.Second
-		}
+	seconds, err := strconv.ParseUint(values[0], 10, 8)
+	if len(values) == 1 && len(values[0]) <= 2 && err == nil && seconds <= waitMax {
+		return time.Duration(seconds) * time.Second
 	}
 	f.setFormError("/wait", "wait must be a whole number of seconds from 0 to 30.", "wait 须为 0 至 30 的整秒数。")
 	return 0

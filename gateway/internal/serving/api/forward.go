@@ -55,7 +55,7 @@ func (s *Server) forwardToLeader(ctx context.Context, op *operation, r *http.Req
 	if err != nil {
 		return s.refusalAnswerFor(ctx, op, apiError(err, false))
 	}
-	data, err := s.log.Ask(ctx, frame)
+	data, err := s.Log.Ask(ctx, frame)
 	if err != nil {
 		refused := s.refusalAnswerFor(ctx, op, apiError(err, op.Write))
 		refused.hindrance = findHindrance(err)
@@ -95,14 +95,29 @@ func appendText[T string | []byte](dst []byte, s T) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(s))), s...)
 }
 
-// cutText takes a text that may have most bytes off data, and returns what is left behind it.
-func cutText(data []byte, most int) ([]byte, []byte, error) {
-	n, size := binary.Uvarint(data)
-	if size <= 0 || n > uint64(most) || n > uint64(len(data)-size) {
-		return nil, nil, errFrame
-	}
-	return data[size : size+int(n)], data[size+int(n):], nil
+// frameReader takes the texts of a frame one after another. After a malformed text it returns only empty ones.
+type frameReader struct {
+	rest        []byte
+	isMalformed bool
 }
+
+// take returns the next text, which may have most bytes.
+func (f *frameReader) take(most int) []byte {
+	n, size := binary.Uvarint(f.rest)
+	if size <= 0 || n > uint64(most) || n > uint64(len(f.rest)-size) {
+		f.rest, f.isMalformed = nil, true
+		return nil
+	}
+	text := f.rest[size : size+int(n)]
+	f.rest = f.rest[size+int(n):]
+	return text
+}
+
+// takeHeader returns the next text, which is as short as a header.
+func (f *frameReader) takeHeader() string { return string(f.take(headerMax)) }
+
+// isComplete reports whether all texts were well-formed, and nothing follows them.
+func (f *frameReader) isComplete() bool { return !f.isMalformed && len(f.rest) == 0 }
 
 // encodeRequest makes a frame, or refuses what the decoder would.
 func encodeRequest(r *http.Request, body []byte) ([]byte, error) {
@@ -136,13 +151,9 @@ func decodeRequest(ctx context.Context, data []byte) (*http.Request, []byte, err
 	if len(data) == 0 || (data[0] != frameVersion && data[0] != framePeer) {
 		return nil, nil, errFrame
 	}
-	version := data[0]
-	method, data, err := cutText(data[1:], methodMax)
-	if err != nil {
-		return nil, nil, err
-	}
-	uri, data, err := cutText(data, targetMax)
-	if err != nil || len(uri) == 0 || uri[0] != '/' {
+	f := frameReader{rest: data[1:]}
+	method, uri := f.take(methodMax), f.take(targetMax)
+	if len(uri) == 0 || uri[0] != '/' {
 		return nil, nil, errFrame
 	}
 	r, err := http.NewRequestWithContext(ctx, string(method), "/", http.NoBody)
@@ -154,26 +165,15 @@ func decodeRequest(ctx context.Context, data []byte) (*http.Request, []byte, err
 		return nil, nil, errors.Join(errFrame, err)
 	}
 	for _, name := range signingHeaders() {
-		var value []byte
-		if value, data, err = cutText(data, headerMax); err != nil {
-			return nil, nil, err
-		}
-		if len(value) > 0 {
-			r.Header.Set(name, string(value))
+		if value := f.takeHeader(); value != "" {
+			r.Header.Set(name, value)
 		}
 	}
-	if version == framePeer {
-		var digest, subject []byte
-		if digest, data, err = cutText(data, headerMax); err != nil {
-			return nil, nil, err
-		}
-		if subject, data, err = cutText(data, headerMax); err != nil {
-			return nil, nil, err
-		}
-		r = withPeer(r, peer{string(digest), string(subject)})
+	if data[0] == framePeer {
+		r = withPeer(r, peer{f.takeHeader(), f.takeHeader()})
 	}
-	body, data, err := cutText(data, bodyMaxOf(r))
-	if err != nil || len(data) != 0 {
+	body := f.take(bodyMaxOf(r))
+	if !f.isComplete() {
 		return nil, nil, errFrame
 	}
 	return r, bytes.Clone(body), nil
@@ -220,30 +220,17 @@ func decodeAnswer(data []byte) (answer, error) {
 		return answer{}, errFrame
 	}
 	flags := data[1+size]
-	errCode, data, err := cutText(data[2+size:], headerMax)
-	if err != nil {
-		return answer{}, err
-	}
-	kind, data, err := cutText(data, headerMax)
-	if err != nil {
-		return answer{}, err
-	}
-	body, data, err := cutText(data, consensus.AskMax)
-	var signature notice.Signature
-	for _, field := range []*string{&signature.Key, &signature.Time, &signature.Value} {
-		if err == nil && flags&flagSigned != 0 {
-			var text []byte
-			text, data, err = cutText(data, headerMax)
-			*field = string(text)
-		}
-	}
-	if err != nil || len(data) != 0 {
-		return answer{}, errFrame
-	}
+	f := frameReader{rest: data[2+size:]}
 	a := answer{
-		status: int(status), code: code.Code(errCode), contentType: string(kind), body: body,
-		replay: flags&flagReplay != 0, retryAfter: flags&flagRetryAfter != 0, signature: signature,
+		status: int(status), code: code.Code(f.takeHeader()), contentType: f.takeHeader(), body: f.take(consensus.AskMax),
+		replay: flags&flagReplay != 0, retryAfter: flags&flagRetryAfter != 0,
 		declined: flags&flagDeclined != 0, logged: flags&flagLogged != 0,
+	}
+	if flags&flagSigned != 0 {
+		a.signature = notice.Signature{Key: f.takeHeader(), Time: f.takeHeader(), Value: f.takeHeader()}
+	}
+	if !f.isComplete() {
+		return answer{}, errFrame
 	}
 	if flags&flagChange != 0 {
 		a.hindrance = hindranceChange

@@ -91,14 +91,14 @@ func (g *gate) noteLeader(known bool) {
 
 // performIfServing performs an operation unless this node is handing over, or has not taken over yet.
 func (s *Server) performIfServing(ctx context.Context, op *operation, r *http.Request, body []byte) answer {
-	if s.objection != nil {
-		if en, zh := s.objection(); en != "" { // waiting would not help
+	if s.Objection != nil {
+		if en, zh := s.Objection(); en != "" { // waiting would not help
 			return s.refusalAnswer(&Error{Code: code.NoLeader, Detail: en, DetailZH: zh})
 		}
 	}
 	if s.gate.admitRequest() {
 		defer s.gate.endRequest()
-		if l, _ := s.log.Leadership(); l.Leader && (s.serves == nil || s.serves()) {
+		if l, _ := s.Log.Leadership(); l.Leader && (s.Serves == nil || s.Serves()) {
 			return s.performOperation(ctx, op, r, body)
 		}
 	}
@@ -121,7 +121,7 @@ func (s *Server) holdBack(ctx context.Context, try func() hindrance) {
 			since = time.Now()
 		}
 		lost := s.gate.leaderLost.Load()
-		if time.Since(since) >= s.patience || lost != nil && time.Since(*lost) >= s.patience {
+		if time.Since(since) >= s.HoldBack || lost != nil && time.Since(*lost) >= s.HoldBack {
 			return
 		}
 		select {
@@ -134,14 +134,14 @@ func (s *Server) holdBack(ctx context.Context, try func() hindrance) {
 
 // checkReady is Service.Ready without the moment between two leaders, in which a balancer would take all nodes out.
 func (s *Server) checkReady(ctx context.Context) ([]string, []string) {
-	reasons, warnings := s.service.Ready()
-	if len(reasons) > 0 && s.patience > 0 && s.gate.wasReady.Load() {
+	reasons, warnings := s.Service.Ready()
+	if len(reasons) > 0 && s.HoldBack > 0 && s.gate.wasReady.Load() {
 		within, cancel := context.WithTimeout(ctx, readyPatience)
 		defer cancel()
 		s.holdBack(within, func() hindrance {
-			err := s.log.Read(within, func(consensus.Reader) error { return nil })
+			err := s.Log.Read(within, func(consensus.Reader) error { return nil })
 			if err == nil {
-				reasons, warnings = s.service.Ready()
+				reasons, warnings = s.Service.Ready()
 			}
 			return findHindrance(err)
 		})
@@ -163,5 +163,5 @@ func findHindrance(err error) hindrance {
 
 // IdleTime is how long no platform has called this node itself.
 func (s *Server) IdleTime() time.Duration {
-	return s.clock().Sub(time.UnixMicro(s.gate.lastCall.Load()))
+	return s.Clock().Sub(time.UnixMicro(s.gate.lastCall.Load()))
 }

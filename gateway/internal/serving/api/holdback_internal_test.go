@@ -24,7 +24,7 @@ func TestHoldBackEnds(t *testing.T) {
 		"long without any leader": {hindranceNoLeader, time.Minute, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &Server{patience: 3 * time.Second}
+			s := &Server{Deps: Deps{HoldBack: 3 * time.Second}}
 			s.gate.noteLeader(c.leaderless == 0)
 			time.Sleep(c.leaderless)
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)

@@ -45,10 +45,8 @@ type node struct {
 
 // member finds a value of an object, nil if it has none.
 func (n *node) member(key string) *node {
-	for i, k := range n.keys {
-		if k == key {
-			return &n.items[i]
-		}
+	if i := slices.Index(n.keys, key); i >= 0 {
+		return &n.items[i]
 	}
 	return nil
 }
@@ -161,27 +159,33 @@ func (p *parser) takeWord(w string) bool {
 
 func (p *parser) parseArray(depth int) (node, error) {
 	n := node{kind: kindArray}
-	p.at++
-	if p.peek() == ']' {
-		p.at++
-		return n, nil
-	}
-	for {
+	err := p.parseItems(']', func() error {
 		p.path = append(p.path, strconv.Itoa(len(n.items)))
 		item, err := p.parseValue(depth)
-		if err != nil {
-			return node{}, err
-		}
 		p.path = p.path[:len(p.path)-1]
 		n.items = append(n.items, item)
-		switch p.peek() {
-		case ',':
-			p.at++
-		case ']':
-			p.at++
-			return n, nil
-		default:
-			return node{}, p.syntaxError()
+		return err
+	})
+	return n, err
+}
+
+// parseItems reads an opening bracket, then items with commas between them, and then the closing bracket.
+func (p *parser) parseItems(closing byte, parseItem func() error) error {
+	p.at++
+	if p.peek() == closing {
+		p.at++
+		return nil
+	}
+	for {
+		if err := parseItem(); err != nil {
+			return err
+		}
+		p.skipSpace()
+		if p.takeByte(closing) {
+			return nil
+		}
+		if !p.takeByte(',') {
+			return p.syntaxError()
 		}
 	}
 }
@@ -189,25 +193,8 @@ func (p *parser) parseArray(depth int) (node, error) {
 func (p *parser) parseObject(depth int) (node, error) {
 	n := node{kind: kindObject}
 	seen := keySet{}
-	p.at++
-	if p.peek() == '}' {
-		p.at++
-		return n, nil
-	}
-	for {
-		if err := p.parseMember(&n, &seen, depth); err != nil {
-			return node{}, err
-		}
-		switch p.peek() {
-		case ',':
-			p.at++
-		case '}':
-			p.at++
-			return n, nil
-		default:
-			return node{}, p.syntaxError()
-		}
-	}
+	err := p.parseItems('}', func() error { return p.parseMember(&n, &seen, depth) })
+	return n, err
 }
 
 // parseMember reads one key and its value into n.
@@ -248,31 +235,26 @@ func (p *parser) parseMember(n *node, seen *keySet, depth int) error {
 // would take too long.
 type keySet struct {
 	few   [keysFew]string
-	count int // of few
-	many  map[string]struct{}
+	count int             // of few
+	many  map[string]bool // those that few has no room for
 }
 
 // keysFew are compared one by one, which is faster than a map.
 const keysFew = 24
 
 func (s *keySet) add(key string) bool {
-	if s.many != nil {
-		if _, ok := s.many[key]; ok {
-			return false
-		}
-		s.many[key] = struct{}{}
-		return true
-	}
-	if slices.Contains(s.few[:s.count], key) {
+	if s.many[key] || slices.Contains(s.few[:s.count], key) {
 		return false
 	}
-	s.few[s.count] = key
-	if s.count++; s.count == keysFew {
-		s.many = make(map[string]struct{}, 2*keysFew)
-		for _, k := range &s.few {
-			s.many[k] = struct{}{}
-		}
+	if s.count < keysFew {
+		s.few[s.count] = key
+		s.count++
+		return true
 	}
+	if s.many == nil {
+		s.many = map[string]bool{}
+	}
+	s.many[key] = true
 	return true
 }
 

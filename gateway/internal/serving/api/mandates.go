@@ -13,28 +13,24 @@ import (
 )
 
 // createMandate answers POST /v1/grants/{grant_id}/mandates.
-func createMandate(ctx context.Context, s *Server, c *call) (answer, error) {
+func createMandate(ctx context.Context, c *call) (answer, error) {
 	var purpose policy.Purpose
 	var most money.Amount // 0: no limit
-	return s.answerWrite(ctx, c, writeSteps{
+	return c.answerWrite(ctx, writeSteps{
 		read: func(o *object) {
 			purpose = cmp.Or(readWord(o, "purpose", optional, policy.PremiumPurposes()), policy.PurposeResidentPremium)
 			most = o.positiveAmount("max_amount", optional)
 		},
-		check: s.checkGrant,
+		check: c.checkGrant,
 		run: func(key ledger.Request, id string) (any, bool, error) {
-			return s.service.CreateMandate(ctx, key, id, purpose, most)
+			return c.Service.CreateMandate(ctx, key, id, purpose, most)
 		},
 	})
 }
 
-func listMandates(ctx context.Context, s *Server, c *call) (answer, error) {
-	return answerGrantRead(ctx, s, c, s.service.Mandates)
-}
-
-func deleteMandates(ctx context.Context, s *Server, c *call) (answer, error) {
+func deleteMandates(ctx context.Context, c *call) (answer, error) {
 	mandateID := ""
-	return s.answerWrite(ctx, c, writeSteps{
+	return c.answerWrite(ctx, writeSteps{
 		query: []string{"request_id", "mandate_id"},
 		read: func(o *object) {
 			mandateID = o.text("mandate_id", optional)
@@ -42,9 +38,9 @@ func deleteMandates(ctx context.Context, s *Server, c *call) (answer, error) {
 				o.form.refuseValue(errNoID("/mandate_id"))
 			}
 		},
-		check: s.checkGrant,
+		check: c.checkGrant,
 		run: func(key ledger.Request, id string) (any, bool, error) {
-			return s.service.EndMandates(ctx, key, id, mandateID)
+			return c.Service.EndMandates(ctx, key, id, mandateID)
 		},
 	})
 }

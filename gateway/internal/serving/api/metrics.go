@@ -113,14 +113,14 @@ func (s *Server) DeclareHomes(self federation.Region, peers []federation.Region)
 }
 
 // observePayment marks the answer to a call that asks for money, and counts its payment unless it is a repeat.
-func (s *Server) observePayment(c *call, result any, a *answer) {
+func (c *call) observePayment(result any, a *answer) {
 	p, ok := result.(client.Payment)
 	if !ok || a.body == nil || !asksForMoney(c.operation) {
 		return
 	}
 	a.declined = p.Status == client.PaymentDeclined
 	if !a.replay {
-		s.metrics.payments.count(&p)
+		c.metrics.payments.count(&p)
 	}
 }
 

@@ -64,7 +64,7 @@ func (s *Server) findOperation(r *http.Request, pattern string) (*operation, boo
 	}
 	op, ok := s.byID[strings.TrimPrefix(r.URL.Path, nationalPath)]
 	// A file fits into no envelope. A certificate is not issued by the leader, which encrypts the response.
-	return op, ok && s.nationalKeys != nil && op.ID != dailyBillID && op.ID != certificateID
+	return op, ok && s.National != nil && op.ID != dailyBillID && op.ID != certificateID
 }
 
 // nationalCall opens an envelope, identifies the caller and answers the call.
@@ -75,7 +75,7 @@ func (s *Server) nationalCall(ctx context.Context, op *operation, r *http.Reques
 	}
 	w := envelopeContext{shape: shapes[op.ID]}
 	if w.envelope, err = national.ReadEnvelope(body); err == nil {
-		w.key = s.auth.keys(w.envelope.AppID)
+		w.key = s.Keys(w.envelope.AppID)
 	}
 	if err != nil || w.envelope.Operation == "" && !w.switches().Has(national.OptionalOperation) {
 		return s.refusalAnswerFor(ctx, op, invalidRequest("",
@@ -90,8 +90,8 @@ func (s *Server) nationalCall(ctx context.Context, op *operation, r *http.Reques
 	if e != nil {
 		return s.sealAnswer(ctx, op, s.refusalAnswerFor(ctx, op, e), &w)
 	}
-	c.caller = caller
-	return s.sealAnswer(ctx, op, s.answerCall(ctx, op, c), &w)
+	c.Server, c.caller = s, caller
+	return s.sealAnswer(ctx, op, c.answerCall(ctx, op), &w)
 }
 
 // openEnvelope decrypts and verifies an envelope, completes w and returns the caller.
@@ -107,7 +107,7 @@ func (s *Server) openEnvelope(op *operation, r *http.Request, w *envelopeContext
 	if w.secret, ok = key.National.Secret(); !ok {
 		return wrong("no_secret", key.KeyID)
 	}
-	opened, err := w.envelope.Open(s.nationalKeys.Block, w.secret, key.National.Dialect)
+	opened, err := w.envelope.Open(s.National.Block, w.secret, key.National.Dialect)
 	if err != nil {
 		return wrong("form", key.KeyID) // one answer for wrong padding and wrong signature
 	}
@@ -247,13 +247,13 @@ func (s *Server) sealAnswer(ctx context.Context, op *operation, a answer, w *env
 	} else if on.Has(national.LocalTimes) {
 		w.shape.localizeTimes(data)
 	}
-	sum := s.hash.Sum(w.requestSignature)
+	sum := s.Hasher.Sum(w.requestSignature)
 	dialect := w.key.National.Dialect
 	body, err := national.SealEnvelope(national.Object{
-		"appId": w.envelope.AppID, "version": w.envelope.Version, "timestamp": dialect.Timestamp.Format(s.clock()),
+		"appId": w.envelope.AppID, "version": w.envelope.Version, "timestamp": dialect.Timestamp.Format(s.Clock()),
 		"code": resultCode(a, on), "message": message, "success": strconv.FormatBool(a.code == ""),
 		"operation": op.ID, "requestDigest": hex.EncodeToString(sum[:]),
-	}, data, w.secret, dialect, s.nationalKeys.Block, s.nationalKeys.Sign)
+	}, data, w.secret, dialect, s.National.Block, s.National.Sign)
 	if err == nil && len(body) > consensus.AskMax-1<<10 {
 		err = errors.Join(errEnvelopeSize, consensus.ErrTooLarge)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 func checkOptionalKind(kind, field string) error {
@@ -19,15 +20,15 @@ func checkOptionalKind(kind, field string) error {
 	return code.RefuseWith(code.InvalidRequest, field, a.EN, a.ZH)
 }
 
-func setNoticeKinds(ctx context.Context, s *Server, c *call) (answer, error) {
+func setNoticeKinds(ctx context.Context, c *call) (answer, error) {
 	var kinds []string
-	return s.answerWrite(ctx, c, writeSteps{
+	return c.answerWrite(ctx, writeSteps{
 		answersReplay: true,
 		read: func(o *object) {
-			kinds = slices.Compact(slices.Sorted(slices.Values(o.textList("kinds", required, checkOptionalKind))))
+			kinds = lists.Distinct(o.textList("kinds", required, checkOptionalKind))
 		},
 		run: func(key ledger.Request, _ string) (any, bool, error) {
-			return s.service.SetNoticeKinds(ctx, key, kinds)
+			return c.Service.SetNoticeKinds(ctx, key, kinds)
 		},
 	})
 }
@@ -50,7 +51,7 @@ func (s *Server) checkEnabled(ctx context.Context, platform string, kinds []stri
 	if len(kinds) == 0 {
 		return nil
 	}
-	list, err := s.service.Addresses(ctx, platform)
+	list, err := s.Service.Addresses(ctx, platform)
 	if err != nil {
 		return err
 	}

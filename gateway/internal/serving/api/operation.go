@@ -3,8 +3,10 @@ package api
 import (
 	"context"
 	"net/http"
-	"net/url"
 	"time"
+
+	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/support/lists"
 )
 
 // This file lists the operations of the API: id, method, path, and what answers each.
@@ -23,10 +25,13 @@ type operation struct {
 
 	hotline   bool          // its 4xx tell where to call
 	timeLimit time.Duration // at most, at the leader
-	run       func(ctx context.Context, s *Server, c *call) (answer, error)
+	run       handler
 }
 
 func (o *operation) pattern() string { return o.Method + " " + o.Path }
+
+// handler carries out a call at the leader.
+type handler func(ctx context.Context, c *call) (answer, error)
 
 // Times that the operations may take. A payment waits 10 s for its holds and asks the beneficiary's home before.
 const (
@@ -36,39 +41,30 @@ const (
 	forwardSlack     = 2 * time.Second // for forwarding to the leader and back
 )
 
-// timeLimitWith is how long the operation may take with its query.
-func (o *operation) timeLimitWith(query url.Values) time.Duration {
-	return o.timeLimit + waitForm(&form{}, query["wait"])
-}
-
 // timeLimitOf is timeLimitWith for a request in either form: one of the national convention has its wait inside.
 func (o *operation) timeLimitOf(r *http.Request) time.Duration {
 	if isNational(r) {
 		return o.timeLimit + waitMax*time.Second
 	}
-	return o.timeLimitWith(r.URL.Query())
+	return o.timeLimit + waitForm(&form{}, r.URL.Query()["wait"])
 }
 
 // Operations returns all calls.
 func Operations() []Operation {
-	ops := operations()
-	list := make([]Operation, len(ops))
-	for i := range ops {
-		list[i] = ops[i].Operation
-	}
-	return list
+	return lists.Map(operations(), func(op operation) Operation { return op.Operation })
 }
 
 func operations() []operation {
-	read := func(id, method, path string, run func(context.Context, *Server, *call) (answer, error)) operation {
+	read := func(id, method, path string, run handler) operation {
 		return operation{Operation: Operation{ID: id, Method: method, Path: path}, timeLimit: readTimeLimit, run: run}
 	}
-	write := func(id, method, path string, run func(context.Context, *Server, *call) (answer, error)) operation {
+	write := func(id, method, path string, run handler) operation {
 		return operation{
 			Operation: Operation{ID: id, Method: method, Path: path, Write: true}, timeLimit: writeTimeLimit, run: run,
 		}
 	}
-	const get, post, grant, payment = http.MethodGet, http.MethodPost, "/v1/grants/{grant_id}", "/v1/payments/{payment_id}"
+	const get, post = http.MethodGet, http.MethodPost
+	const grantPath, payment = "/v1/grants/{grant_id}", "/v1/payments/{payment_id}"
 	createGrant := write("createGrant", post, "/v1/grants", createGrant)
 	createGrant.hotline = true
 	createPayment := write("createPayment", post, "/v1/payments", createPayment)
@@ -78,27 +74,27 @@ func operations() []operation {
 	completePayment := write("completePayment", post, payment+"/complete", completePayment)
 	completePayment.timeLimit = paymentTimeLimit
 	return []operation{
-		read("getCommitment", get, "/v1/commitment", getCommitment),
-		read("getRules", get, "/v1/rules", getRules),
-		read("listRegions", get, "/v1/regions", listRegions),
-		read("getInfo", get, "/v1/info", getInfo),
+		read("getCommitment", get, "/v1/commitment", serveInfo(Service.Commitment)),
+		read("getRules", get, "/v1/rules", serveInfo(Service.Rules)),
+		read("listRegions", get, "/v1/regions", serveInfo(Service.Regions)),
+		read("getInfo", get, "/v1/info", serveInfo(Service.Info)),
 		read(certificateID, get, "/v1/certificate", approveCertificate),
 		createGrant,
-		read("getGrant", get, grant, getGrant),
+		read("getGrant", get, grantPath, serveGrantRead(Service.Grant)),
 		read("searchGrants", post, "/v1/grants/search", searchGrants),
-		write("patchGrant", http.MethodPatch, grant, patchGrant),
-		write("revokeGrant", http.MethodDelete, grant, revokeGrant),
-		write("suspendGrant", post, grant+"/suspend", suspendGrant),
-		write("resumeGrant", post, grant+"/resume", resumeGrant),
-		write("acceptGrant", post, grant+"/accept", acceptGrant),
-		write("renounceGrant", post, grant+"/renounce", renounceGrant),
+		write("patchGrant", http.MethodPatch, grantPath, patchGrant),
+		write("revokeGrant", http.MethodDelete, grantPath, revokeGrant),
+		write("suspendGrant", post, grantPath+"/suspend", setStatus(grant.StatusSuspended)),
+		write("resumeGrant", post, grantPath+"/resume", setStatus(grant.StatusActive)),
+		write("acceptGrant", post, grantPath+"/accept", serveBeneficiary(Service.AcceptGrant)),
+		write("renounceGrant", post, grantPath+"/renounce", serveBeneficiary(Service.RenounceGrant)),
 		write("setOrder", http.MethodPut, "/v1/beneficiaries/order", setOrder),
 		read("summarizeGrants", post, "/v1/beneficiaries/summary", summarizeGrants),
-		write("createTopUp", post, grant+"/top-ups", createTopUp),
-		read("listTopUps", get, grant+"/top-ups", listTopUps),
-		write("createMandate", post, grant+"/mandates", createMandate),
-		read("listMandates", get, grant+"/mandates", listMandates),
-		write("deleteMandates", http.MethodDelete, grant+"/mandates", deleteMandates),
+		write("createTopUp", post, grantPath+"/top-ups", createTopUp),
+		read("listTopUps", get, grantPath+"/top-ups", serveGrantRead(Service.TopUps)),
+		write("createMandate", post, grantPath+"/mandates", createMandate),
+		read("listMandates", get, grantPath+"/mandates", serveGrantRead(Service.Mandates)),
+		write("deleteMandates", http.MethodDelete, grantPath+"/mandates", deleteMandates),
 		settlePayment,
 		write(reverseID, post, "/v1/payments/reverse", reversePayment),
 		createPayment,
@@ -119,7 +115,7 @@ func operations() []operation {
 		read("listRefundsOfDay", get, "/v1/refunds", listRefundsOfDay),
 		read(dailyBillID, get, "/v1/daily-bills/{day}", getDailyBill),
 		read("listNotices", get, "/v1/notices", listNotices),
-		read("getNoticeKeys", get, "/v1/notices/keys", getNoticeKeys),
+		read("getNoticeKeys", get, "/v1/notices/keys", serveInfo(Service.NoticeKeys)),
 		read("getNoticeAddresses", get, "/v1/notices/addresses", getNoticeAddresses),
 		write("setNoticeAddresses", http.MethodPut, "/v1/notices/addresses", setNoticeAddresses),
 		write("setNoticeKinds", http.MethodPut, "/v1/notices/kinds", setNoticeKinds),

@@ -35,7 +35,7 @@ const slotReserve = 4
 // takeSlot takes one of the slots for concurrent requests; false if none is free. The function that it returns frees
 // the slot.
 func (s *Server) takeSlot(op *operation) (func(), bool) {
-	most := s.slotsMax
+	most := int64(s.ConcurrentMax)
 	if op.finishesPayment() {
 		most += most / slotReserve
 	}
@@ -53,11 +53,11 @@ func (s *Server) takeSlot(op *operation) (func(), bool) {
 // isExcess reports whether a request is a new payment that would be rejected anyway, so that its signature need not be
 // verified. The queue that it looks at has only verified requests, so a forged one cannot crowd anybody out.
 func (s *Server) isExcess(op *operation, r *http.Request, body []byte) bool {
-	if !beginsPayment(op.ID) || s.rejectsPayments == nil {
+	if !beginsPayment(op.ID) || s.RejectsPayments == nil {
 		return false
 	}
-	key := s.auth.keys(r.Header.Get(headerKey))
-	if key == nil || !s.rejectsPayments(key.Platform) || !key.isUsable(s.clock()) || !key.allowsPeer(peerOf(r)) {
+	key := s.Keys(r.Header.Get(headerKey))
+	if key == nil || !s.RejectsPayments(key.Platform) || !key.isUsable(s.Clock()) || !key.allowsPeer(peerOf(r)) {
 		return false
 	}
 	fields, err := parseJSON(body, false)
@@ -65,7 +65,7 @@ func (s *Server) isExcess(op *operation, r *http.Request, body []byte) bool {
 		return false
 	}
 	id := new(form).rootObject(&fields).requestID()
-	return validID(id) && !s.service.HasRequest(ledger.Request{Platform: key.Platform, ID: id})
+	return validID(id) && !s.Service.HasRequest(ledger.Request{Platform: key.Platform, ID: id})
 }
 
 // countOverload counts an error of NewOverload on the leader.

@@ -28,7 +28,7 @@ func (s *Server) sumBill(ctx context.Context, search *client.PaymentSearch) (str
 	if search.Institution == "" {
 		return "", nil
 	}
-	payments, err := s.service.PaymentsOfBill(ctx, search.Institution, search.BillID)
+	payments, err := s.Service.PaymentsOfBill(ctx, search.Institution, search.BillID)
 	var sum money.Amount
 	for _, p := range payments {
 		sum += p.Paid + p.Open
@@ -42,11 +42,11 @@ func exceedsBill(err error) bool {
 
 // explainPaidBill adds the bill's payments to an amount_exceeds_self_borne, and returns any other error unchanged. If
 // they cannot be read, it returns that error instead, because the plain rejection would suggest collecting cash.
-func (s *Server) explainPaidBill(ctx context.Context, c *call, rejection error, institution, bill string) error {
+func (c *call) explainPaidBill(ctx context.Context, rejection error, institution, bill string) error {
 	if !exceedsBill(rejection) {
 		return rejection
 	}
-	payments, err := s.service.PaymentsOfBill(ctx, institution, bill)
+	payments, err := c.Service.PaymentsOfBill(ctx, institution, bill)
 	if err != nil {
 		return apiError(err, false)
 	}
@@ -56,7 +56,7 @@ func (s *Server) explainPaidBill(ctx context.Context, c *call, rejection error, 
 	e := *classifyError(rejection, "")
 	var paid money.Amount
 	for _, p := range payments {
-		if s.mayReach(c.caller, p.Maker, reachPayments) && (p.Paid > 0 || e.PaymentID == "") {
+		if c.mayReach(c.caller, p.Maker, reachPayments) && (p.Paid > 0 || e.PaymentID == "") {
 			e.PaymentID = p.ID
 		}
 		paid += p.Paid

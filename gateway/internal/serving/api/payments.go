@@ -20,27 +20,27 @@ import (
 )
 
 // readPayment returns not_found for a payment that the caller may not see, as if the payment did not exist.
-func (s *Server) readPayment(ctx context.Context, c *call, id string) (client.Payment, error) {
-	if _, err := s.checkMaker(ctx, c, id, reachPayments); err != nil {
+func (c *call) readPayment(ctx context.Context, id string) (client.Payment, error) {
+	if _, err := c.checkMaker(ctx, id, reachPayments); err != nil {
 		return client.Payment{}, err
 	}
-	return s.service.Payment(ctx, id)
+	return c.Service.Payment(ctx, id)
 }
 
 // checkPayment returns the payment ID in the request's path. It fails with not_found unless the caller may see that
 // payment.
-func (s *Server) checkPayment(ctx context.Context, c *call) (string, error) {
+func (c *call) checkPayment(ctx context.Context) (string, error) {
 	id, err := c.pathID()
 	if err != nil {
 		return "", err
 	}
-	_, err = s.checkMaker(ctx, c, id, reachPayments)
+	_, err = c.checkMaker(ctx, id, reachPayments)
 	return id, err
 }
 
-func getPayment(ctx context.Context, s *Server, c *call) (answer, error) {
+func getPayment(ctx context.Context, c *call) (answer, error) {
 	return answerRead(ctx, c, func(ctx context.Context, id string) (client.Payment, error) {
-		return s.readPayment(ctx, c, id)
+		return c.readPayment(ctx, id)
 	})
 }
 
@@ -51,7 +51,7 @@ func (s *Server) checkDecideWithin(ctx context.Context, within time.Duration) er
 	if within == 0 {
 		return nil
 	}
-	rules, err := s.service.Rules(ctx)
+	rules, err := s.Service.Rules(ctx)
 	if err != nil {
 		return err
 	}
@@ -64,25 +64,25 @@ func (s *Server) checkDecideWithin(ctx context.Context, within time.Duration) er
 // checkOrder makes the two checks of an order (a request for a payment) that the service does not make. The time to
 // confirm or cancel must not exceed the region's maximum, and the caller's key must be allowed to pay for the
 // institution.
-func (s *Server) checkOrder(ctx context.Context, c *call, order *payment.Order) error {
-	if err := s.checkDecideWithin(ctx, order.DecideWithin); err != nil {
+func (c *call) checkOrder(ctx context.Context, order *payment.Order) error {
+	if err := c.checkDecideWithin(ctx, order.DecideWithin); err != nil {
 		return err
 	}
-	return s.checkInstitution(c, order.Institution)
+	return c.checkInstitution(order.Institution)
 }
 
 // createPayment is the first step of a payment. The response reports how much is held, and how much the patient must
 // pay in cash.
-func createPayment(ctx context.Context, s *Server, c *call) (answer, error) {
+func createPayment(ctx context.Context, c *call) (answer, error) {
 	var order payment.Order
-	return s.answerWrite(ctx, c, writeSteps{
+	return c.answerWrite(ctx, writeSteps{
 		read: func(o *object) { order = o.paymentOrder() },
-		check: func(ctx context.Context, c *call) (string, error) {
-			return "", s.checkOrder(ctx, c, &order)
+		check: func(ctx context.Context) (string, error) {
+			return "", c.checkOrder(ctx, &order)
 		},
 		run: func(key ledger.Request, _ string) (any, bool, error) {
-			created, replay, err := s.service.CreatePayment(ctx, key, order)
-			err = s.explainPaidBill(ctx, c, err, order.Institution, order.Bill.ID)
+			created, replay, err := c.Service.CreatePayment(ctx, key, order)
+			err = c.explainPaidBill(ctx, err, order.Institution, order.Bill.ID)
 			return created, replay, err
 		},
 		creates:      true,
@@ -91,16 +91,16 @@ func createPayment(ctx context.Context, s *Server, c *call) (answer, error) {
 }
 
 // answerQuote previews a payment. A quote holds no money and changes nothing, so it needs no request ID.
-func answerQuote(ctx context.Context, s *Server, c *call) (answer, error) {
+func answerQuote(ctx context.Context, c *call) (answer, error) {
 	var order payment.Order
-	if err := s.readQuestion(c, func(o *object) { order = o.paymentOrder() }); err != nil {
+	if err := c.readQuestion(func(o *object) { order = o.paymentOrder() }); err != nil {
 		return answer{}, err
 	}
-	if err := s.checkOrder(ctx, c, &order); err != nil {
+	if err := c.checkOrder(ctx, &order); err != nil {
 		return answer{}, err
 	}
-	quote, err := s.service.Quote(ctx, c.caller.Platform, order)
-	err = s.explainPaidBill(ctx, c, err, order.Institution, order.Bill.ID)
+	quote, err := c.Service.Quote(ctx, c.caller.Platform, order)
+	err = c.explainPaidBill(ctx, err, order.Institution, order.Bill.ID)
 	return answerWith(quote, err)
 }
 
@@ -110,48 +110,48 @@ func answerQuote(ctx context.Context, s *Server, c *call) (answer, error) {
 // If the request or its response is lost, the platform retries with the same request ID, and the money is captured only
 // once. If no confirmation reaches the log before the decision deadline, the payment expires and its holds are
 // released.
-func confirmPayment(ctx context.Context, s *Server, c *call) (answer, error) {
+func confirmPayment(ctx context.Context, c *call) (answer, error) {
 	query := &form{}
 	wait := waitForm(query, c.r.URL.Query()["wait"])
 	if query.formError != nil {
 		return answer{}, query.formError
 	}
 	var amount *money.Amount // A nil amount confirms everything that is held.
-	return s.answerWrite(ctx, c, writeSteps{
+	return c.answerWrite(ctx, writeSteps{
 		read: func(o *object) {
 			given := o.positiveAmount("amount", optional)
 			if o.has("amount") {
 				amount = &given
 			}
 		},
-		check: s.checkPayment,
+		check: c.checkPayment,
 		run: func(key ledger.Request, id string) (any, bool, error) {
-			return s.service.Confirm(ctx, key, id, amount, wait)
+			return c.Service.Confirm(ctx, key, id, amount, wait)
 		},
 		findsRepeats: true,
 	})
 }
 
-func cancelPayment(ctx context.Context, s *Server, c *call) (answer, error) {
-	return s.answerWrite(ctx, c, writeSteps{
-		check: s.checkPayment,
+func cancelPayment(ctx context.Context, c *call) (answer, error) {
+	return c.answerWrite(ctx, writeSteps{
+		check: c.checkPayment,
 		run: func(key ledger.Request, id string) (any, bool, error) {
-			return s.service.Cancel(ctx, key, id)
+			return c.Service.Cancel(ctx, key, id)
 		},
 	})
 }
 
 // completePayment makes another attempt at an emergency payment that was declined, for example because the patient had
 // no grant yet.
-func completePayment(ctx context.Context, s *Server, c *call) (answer, error) {
+func completePayment(ctx context.Context, c *call) (answer, error) {
 	var change payment.OrderChange
-	return s.answerWrite(ctx, c, writeSteps{
+	return c.answerWrite(ctx, writeSteps{
 		read: func(o *object) { change = o.completion() },
-		check: func(ctx context.Context, c *call) (string, error) {
-			if err := s.checkDecideWithin(ctx, change.DecideWithin); err != nil {
+		check: func(ctx context.Context) (string, error) {
+			if err := c.checkDecideWithin(ctx, change.DecideWithin); err != nil {
 				return "", err
 			}
-			id, err := s.checkPayment(ctx, c)
+			id, err := c.checkPayment(ctx)
 			if err != nil {
 				return id, err
 			}
@@ -159,51 +159,51 @@ func completePayment(ctx context.Context, s *Server, c *call) (answer, error) {
 				return id, nil
 			}
 			// The caller's key is limited to certain institutions, and only the stored payment names its institution.
-			p, err := s.service.Payment(ctx, id)
+			p, err := c.Service.Payment(ctx, id)
 			if err != nil {
 				return "", err
 			}
-			return id, s.checkInstitution(c, p.Institution.Code)
+			return id, c.checkInstitution(p.Institution.Code)
 		},
 		run: func(key ledger.Request, id string) (any, bool, error) {
-			completed, replay, err := s.service.Complete(ctx, key, id, change)
+			completed, replay, err := c.Service.Complete(ctx, key, id, change)
 			if !exceedsBill(err) {
 				return completed, replay, err
 			}
 			// The error must describe the bill's other payments, so that the cashier does not collect their amount again.
-			p, readErr := s.service.Payment(ctx, id)
+			p, readErr := c.Service.Payment(ctx, id)
 			if readErr != nil {
 				return nil, false, readErr
 			}
-			return nil, false, s.explainPaidBill(ctx, c, err, p.Institution.Code, p.BillID)
+			return nil, false, c.explainPaidBill(ctx, err, p.Institution.Code, p.BillID)
 		},
 	})
 }
 
 // searchPayments finds payments by request ID, visit or bill. It lists only payments that the caller may see.
-func searchPayments(ctx context.Context, s *Server, c *call) (answer, error) {
+func searchPayments(ctx context.Context, c *call) (answer, error) {
 	var search client.PaymentSearch
-	if err := s.readQuestion(c, func(o *object) { search = o.paymentSearch() }); err != nil {
+	if err := c.readQuestion(func(o *object) { search = o.paymentSearch() }); err != nil {
 		return answer{}, err
 	}
 	if search.Institution != "" {
-		if err := s.checkInstitution(c, search.Institution); err != nil {
+		if err := c.checkInstitution(search.Institution); err != nil {
 			return answer{}, err
 		}
 	}
 	who := Searcher{
 		Platform: c.caller.Platform,
-		Reaches:  func(maker string) bool { return s.mayReach(c.caller, maker, reachPayments) },
+		Reaches:  func(maker string) bool { return c.mayReach(c.caller, maker, reachPayments) },
 	}
 	return answerPage(search.Limit, func(limit int) (any, error) {
 		search.Limit = limit
-		payments, next, err := s.service.SearchPayments(ctx, who, search)
+		payments, next, err := c.Service.SearchPayments(ctx, who, search)
 		if err != nil {
 			return nil, err
 		}
 		// After a restore, a recovered payment may name no bill and be missing from the sum. SearchPayments has just
 		// checked that the sum can be trusted.
-		used, err := s.sumBill(ctx, &search)
+		used, err := c.sumBill(ctx, &search)
 		return client.PaymentList{Payments: payments, NextCursor: next, BillUsed: used}, err
 	})
 }

@@ -76,9 +76,8 @@ func clientCertificate(state *tls.ConnectionState) *x509.Certificate {
 // serveDirect serves clients that connect directly: their certificate is that of the connection.
 func (s *Server) serveDirect(w http.ResponseWriter, r *http.Request) {
 	if len(r.Header.Values(headerFrontDigest)) > 0 || len(r.Header.Values(headerFrontSubject)) > 0 ||
-		len(r.Header.Values(s.forwarded.Name)) > 0 {
-		s.auditRefusal("front_header_refused", "no_front")
-		s.sendAnswer(w, s.refusalAnswer(&Error{Code: code.Unauthenticated}))
+		len(r.Header.Values(s.Forwarded.Name)) > 0 {
+		s.refuseConnection(w, "front_header_refused", "no_front")
 		return
 	}
 	var p peer
@@ -87,6 +86,12 @@ func (s *Server) serveDirect(w http.ResponseWriter, r *http.Request) {
 		p = newPeer(cert.RawSubjectPublicKeyInfo, cert.Subject.String())
 	}
 	s.ServeHTTP(w, withPeer(r, p))
+}
+
+// refuseConnection rejects a request because of the way by which it has come, and audits that.
+func (s *Server) refuseConnection(w http.ResponseWriter, event, reason string) {
+	s.auditRefusal(event, reason)
+	s.sendAnswer(w, s.refusalAnswer(&Error{Code: code.Unauthenticated}))
 }
 
 // Bounds of what a front may say.
@@ -98,14 +103,12 @@ func (s *Server) frontHandler(pins []string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		cert := clientCertificate(r.TLS)
 		if cert == nil || !slices.Contains(pins, KeyDigest(cert.RawSubjectPublicKeyInfo)) {
-			s.auditRefusal("front_refused", "not_pinned")
-			s.sendAnswer(w, s.refusalAnswer(&Error{Code: code.Unauthenticated}))
+			s.refuseConnection(w, "front_refused", "not_pinned")
 			return
 		}
 		p, ok := s.readFrontPeer(r.Header)
 		if !ok {
-			s.auditRefusal("front_refused", "no_client")
-			s.sendAnswer(w, s.refusalAnswer(&Error{Code: code.Unauthenticated}))
+			s.refuseConnection(w, "front_refused", "no_client")
 			return
 		}
 		s.ServeHTTP(w, withPeer(r.WithContext(context.WithValue(r.Context(), frontKey{}, true)), p))
@@ -116,16 +119,16 @@ func (s *Server) frontHandler(pins []string) http.HandlerFunc {
 // headers, so a client could have written them.
 func (s *Server) readFrontPeer(h http.Header) (peer, bool) {
 	digests, subjects := h.Values(headerFrontDigest), h.Values(headerFrontSubject)
-	if s.forwarded.Name == "" {
+	if s.Forwarded.Name == "" {
 		p := peer{h.Get(headerFrontDigest), h.Get(headerFrontSubject)}
 		return p, len(digests) <= 1 && len(subjects) <= 1 && p != peer{} && len(p.subject) <= subjectMax &&
 			(p.digest == "" || ValidDigest(p.digest))
 	}
-	values := h.Values(s.forwarded.Name)
+	values := h.Values(s.Forwarded.Name)
 	if len(values) != 1 || len(digests)+len(subjects) > 0 {
 		return peer{}, false
 	}
-	info, subject, err := s.forwarded.Read(decodeCertificate(values[0]))
+	info, subject, err := s.Forwarded.Read(decodeCertificate(values[0]))
 	return newPeer(info, subject), err == nil
 }
 

@@ -109,7 +109,7 @@ func (s *Server) completeProblem(e *Error) client.Problem {
 	}
 	p.Detail = cmp.Or(p.Detail, p.Title)
 	p.DetailZH = cmp.Or(p.DetailZH, p.TitleZH)
-	p.Origin = cmp.Or(p.Origin, s.region)
+	p.Origin = cmp.Or(p.Origin, s.Region)
 	p.Outcome = cmp.Or(p.Outcome, client.OutcomeNone)
 	return p
 }
@@ -173,7 +173,5 @@ func (s *Server) sendAnswer(w http.ResponseWriter, a answer) {
 		h.Set("Retry-After", recoverySeconds)
 	}
 	w.WriteHeader(a.status)
-	if _, err := w.Write(a.body); err != nil {
-		return
-	}
+	_, _ = w.Write(a.body) // It fails only if the caller has gone.
 }

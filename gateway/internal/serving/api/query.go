@@ -10,7 +10,7 @@ import (
 )
 
 // readQuery refuses unknown parameters: a filter with a misspelt name would give totals of everything.
-func (s *Server) readQuery(c *call, read func(o *object)) error {
+func (c *call) readQuery(read func(o *object)) error {
 	values, err := url.ParseQuery(c.r.URL.RawQuery)
 	if err != nil {
 		return invalidRequest("", "The query string cannot be parsed. Percent-encode its values.", "无法解析查询参数，请对取值做百分号编码。")
@@ -21,9 +21,9 @@ func (s *Server) readQuery(c *call, read func(o *object)) error {
 			n.kind = kindNumber
 		}
 	}
-	form := s.newForm()
+	form := c.newForm()
 	o := form.rootObject(&body)
 	read(o)
 	o.refuseUnknown()
-	return cmp.Or(c.checkNoBody(), form.formError, form.valueError)
+	return cmp.Or(c.checkNoBody(), form.err())
 }

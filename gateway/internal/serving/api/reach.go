@@ -10,6 +10,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -57,38 +58,38 @@ func (p *Platform) ReachesAll() bool { return p.For == nil && p.mayReach("", rea
 // mayReach reports whether a caller may touch what a platform has made. Where unsigned requests are allowed, on a
 // testnet, their payments belong to nobody and everybody may touch them.
 func (s *Server) mayReach(c Caller, maker string, what reachKind) bool {
-	return c.Unsigned || maker == UnsignedPlatform && s.auth.unsigned || c.key != nil && c.key.mayReach(maker, what)
+	return c.Unsigned || maker == UnsignedPlatform && s.UnsignedAllowed || c.key != nil && c.key.mayReach(maker, what)
 }
 
 // checkMaker returns the platform that made a payment. A caller that does not work for it gets the answer for an
 // unknown payment, and the refusal is audited.
-func (s *Server) checkMaker(ctx context.Context, c *call, id string, what reachKind) (string, error) {
-	maker, err := s.service.PaymentMaker(ctx, id)
+func (c *call) checkMaker(ctx context.Context, id string, what reachKind) (string, error) {
+	maker, err := c.Service.PaymentMaker(ctx, id)
 	if err != nil {
 		return "", err
 	}
-	if !s.mayReach(c.caller, maker, what) {
-		return "", s.refuseOtherMaker(c, id)
+	if !c.mayReach(c.caller, maker, what) {
+		return "", c.refuseOtherMaker(id)
 	}
 	return maker, nil
 }
 
 // checkGrantMaker refuses a change of a grant that was made by a platform for which the caller does not work. Only the
 // acts of the beneficiary (accept, renounce, the order) may come from any platform.
-func (s *Server) checkGrantMaker(ctx context.Context, c *call, id string) error {
-	if s.mayReach(c.caller, "", reachGrants) {
+func (c *call) checkGrantMaker(ctx context.Context, id string) error {
+	if c.mayReach(c.caller, "", reachGrants) {
 		return nil
 	}
 	names := []string{c.caller.Platform}
 	if c.caller.key.For != nil {
 		names = append(names, c.caller.key.For.Names...)
 	}
-	if s.auth.unsigned {
+	if c.UnsignedAllowed {
 		names = append(names, UnsignedPlatform)
 	}
-	made, err := s.service.IsGrantMaker(ctx, id, names)
+	made, err := c.Service.IsGrantMaker(ctx, id, names)
 	if err == nil && !made {
-		e := s.refuseOtherMaker(c, id) // The key can read the grant, so the detail discloses nothing.
+		e := c.refuseOtherMaker(id) // The key can read the grant, so the detail discloses nothing.
 		e.Detail = "Another platform created this grant. Change it there, or ask the regional agency to register this " +
 			"key with --for."
 		e.DetailZH = "该授权由其他平台创建。请在该平台办理，或请经办机构加 --for 重新登记本密钥。"
@@ -116,18 +117,18 @@ func ParseInstitutions(codes, roles []string) ([]string, error) {
 				"请填写机构代码，或只填写 all", c)
 		}
 	}
-	return slices.Compact(slices.Sorted(slices.Values(codes))), nil
+	return lists.Distinct(codes), nil
 }
 
 func (c Caller) isLimited() bool { return c.key != nil && len(c.key.Institutions) > 0 }
 
 // checkInstitution rejects a bill of an institution that the caller's key does not list, and audits it.
-func (s *Server) checkInstitution(c *call, institution string) error {
+func (c *call) checkInstitution(institution string) error {
 	k := c.caller.key
 	if !c.caller.isLimited() || slices.Contains(k.Institutions, institution) {
 		return nil
 	}
-	s.auditRefusal("platform_refused", "institution", slog.String("operation", c.operation), slog.String("key", k.KeyID),
+	c.auditRefusal("platform_refused", "institution", slog.String("operation", c.operation), slog.String("key", k.KeyID),
 		slog.String("code", string(code.Forbidden)), slog.String("subject", institution))
 	return &Error{
 		Code: code.Forbidden, Field: "/institution/code",
@@ -138,12 +139,12 @@ func (s *Server) checkInstitution(c *call, institution string) error {
 }
 
 // refuseOtherMaker answers not_found for what another platform has made, and audits it.
-func (s *Server) refuseOtherMaker(c *call, id string) *Error {
+func (c *call) refuseOtherMaker(id string) *Error {
 	key := ""
 	if c.caller.Signed != nil {
 		key = c.caller.Signed.Key
 	}
-	s.auditRefusal("platform_refused", "not_its_own", slog.String("operation", c.operation), slog.String("key", key),
+	c.auditRefusal("platform_refused", "not_its_own", slog.String("operation", c.operation), slog.String("key", key),
 		slog.String("code", string(code.NotFound)), slog.String("subject", id))
 	return &Error{Code: code.NotFound}
 }

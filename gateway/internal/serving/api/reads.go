@@ -23,14 +23,14 @@ func isImpersonal(id string) bool {
 
 // auditRead records what a call has revealed. The retry of a write is a read too, because it returns the current state.
 // A daily bill is recorded by the node that sends it.
-func (s *Server) auditRead(ctx context.Context, op *operation, c *call, a answer, err error) {
-	if s.writeRead == nil || op.Write && !a.replay || isImpersonal(op.ID) || op.ID == dailyBillID {
+func (c *call) auditRead(ctx context.Context, op *operation, a answer, err error) {
+	if c.AuditRead == nil || op.Write && !a.replay || isImpersonal(op.ID) || op.ID == dailyBillID {
 		return
 	}
 	r := auditwriter.Read{Person: c.subject.person, Refused: err != nil}
 	switch {
 	case err != nil:
-		if status := s.completeProblem(apiError(err, false)).Status; !isBusinessResult(status) {
+		if status := c.completeProblem(apiError(err, false)).Status; !isBusinessResult(status) {
 			return
 		}
 	case c.subject.list != "":
@@ -51,22 +51,22 @@ func (s *Server) auditRead(ctx context.Context, op *operation, c *call, a answer
 	if c.caller.key != nil {
 		r.Key = c.caller.key.KeyID
 	}
-	s.writeRead(ctx, r)
+	c.AuditRead(ctx, r)
 }
 
 // auditBill records a daily bill. The leader has verified the request's key.
 func (s *Server) auditBill(r *http.Request, q ledger.DayQuery) {
-	if s.writeRead == nil {
+	if s.AuditRead == nil {
 		return
 	}
 	reader := auditwriter.Reader{Platform: UnsignedPlatform, Key: r.Header.Get(headerKey), Call: dailyBillID}
 	if reader.Key != "" {
 		reader.Platform = "?" // This node may not have applied the key's registration yet.
-		if key := s.auth.keys(reader.Key); key != nil {
+		if key := s.Keys(reader.Key); key != nil {
 			reader.Platform = key.Platform
 		}
 	}
-	s.writeRead(r.Context(), auditwriter.Read{Reader: reader, List: nameList(q)})
+	s.AuditRead(r.Context(), auditwriter.Read{Reader: reader, List: nameList(q)})
 }
 
 // nameList names the list that a query reads. A key that works for all platforms can ask for any text as the owner.

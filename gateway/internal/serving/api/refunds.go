@@ -29,45 +29,45 @@ func namesNumber(s string) bool {
 
 // createRefund refunds all or part of a captured payment. The reason is stored unencrypted, so it is rejected if it
 // contains an identity number.
-func createRefund(ctx context.Context, s *Server, c *call) (answer, error) {
+func createRefund(ctx context.Context, c *call) (answer, error) {
 	var amount money.Amount
 	var reason string
-	return s.answerWrite(ctx, c, writeSteps{
+	return c.answerWrite(ctx, writeSteps{
 		read: func(o *object) {
 			amount = o.positiveAmount("amount", required)
 			reason = o.printable("reason", required, client.RefundReasonMax)
 			if namesNumber(reason) {
-				o.form.refuseValue(code.RefuseWith(code.InvalidRequest, "/reason",
-					"The reason must not contain an identity number.", "退费原因中不得包含公民身份号码。"))
+				o.refuseMember("reason",
+					"The reason must not contain an identity number.", "退费原因中不得包含公民身份号码。")
 			}
 		},
-		check: s.checkPayment,
+		check: c.checkPayment,
 		run: func(key ledger.Request, id string) (any, bool, error) {
-			return s.service.CreateRefund(ctx, key, id, amount, reason)
+			return c.Service.CreateRefund(ctx, key, id, amount, reason)
 		},
 		creates: true,
 	})
 }
 
 // readRefund fails with not_found unless the caller may see the refund's payment.
-func (s *Server) readRefund(ctx context.Context, c *call, id string) (client.Refund, error) {
-	r, err := s.service.Refund(ctx, id)
+func (c *call) readRefund(ctx context.Context, id string) (client.Refund, error) {
+	r, err := c.Service.Refund(ctx, id)
 	if err != nil {
 		return r, err
 	}
-	_, err = s.checkMaker(ctx, c, r.PaymentID, reachPayments)
+	_, err = c.checkMaker(ctx, r.PaymentID, reachPayments)
 	return r, err
 }
 
 // getRefund serves a path that names a payment and ends with a refund's ID. It does not find a refund of another
 // payment.
-func getRefund(ctx context.Context, s *Server, c *call) (answer, error) {
+func getRefund(ctx context.Context, c *call) (answer, error) {
 	return answerRead(ctx, c, func(ctx context.Context, paymentID string) (client.Refund, error) {
 		refundID := c.r.URL.Path[strings.LastIndexByte(c.r.URL.Path, '/')+1:]
 		if !validID(refundID) {
 			return client.Refund{}, &Error{Code: code.NotFound}
 		}
-		r, err := s.readRefund(ctx, c, refundID)
+		r, err := c.readRefund(ctx, refundID)
 		if err != nil {
 			return r, err
 		}
@@ -78,12 +78,12 @@ func getRefund(ctx context.Context, s *Server, c *call) (answer, error) {
 	})
 }
 
-func listRefunds(ctx context.Context, s *Server, c *call) (answer, error) {
+func listRefunds(ctx context.Context, c *call) (answer, error) {
 	return answerRead(ctx, c, func(ctx context.Context, id string) (client.RefundList, error) {
-		if _, err := s.checkMaker(ctx, c, id, reachPayments); err != nil {
+		if _, err := c.checkMaker(ctx, id, reachPayments); err != nil {
 			return client.RefundList{}, err
 		}
-		list, err := s.service.Refunds(ctx, id)
+		list, err := c.Service.Refunds(ctx, id)
 		return client.RefundList{Refunds: list}, err
 	})
 }

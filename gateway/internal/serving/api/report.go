@@ -42,9 +42,9 @@ func (s *subject) noteResult(result any) {
 
 // answerCall answers a known caller and reports it. Only the leader knows the ids, so the node that was called is told
 // to write no second line.
-func (s *Server) answerCall(ctx context.Context, op *operation, c *call) answer {
-	began, about := s.clock(), &c.subject
-	a := s.performCall(s.tracer.ExpectPayment(ctx, &about.lookedUp), op, c)
+func (c *call) answerCall(ctx context.Context, op *operation) answer {
+	began, about := c.Clock(), &c.subject
+	a := c.performCall(c.Tracer.ExpectPayment(ctx, &about.lookedUp), op)
 	a.logged = true
 	if about.payment == "" {
 		if id, err := c.pathID(); err == nil && telemetry.IsPaymentID(id) {
@@ -53,17 +53,17 @@ func (s *Server) answerCall(ctx context.Context, op *operation, c *call) answer 
 	}
 	traced := cmp.Or(about.lookedUp, about.payment)
 	if op.Write {
-		s.tracer.RecordSpan(telemetry.Span{
+		c.Tracer.RecordSpan(telemetry.Span{
 			Name: op.ID, Kind: telemetry.SpanServer, Payment: traced, Began: began, Platform: c.caller.Platform,
 			Root: beginsPayment(op.ID) && about.lookedUp != "", Status: about.status, Code: string(a.code),
 			Failed: a.status >= http.StatusInternalServerError,
 		})
 	}
-	s.logCall(ctx, op, c, a, began)
+	c.logCall(ctx, op, a, began)
 	return a
 }
 
-func (s *Server) logCall(ctx context.Context, op *operation, c *call, a answer, began time.Time) {
+func (c *call) logCall(ctx context.Context, op *operation, a answer, began time.Time) {
 	about, level := &c.subject, judgeAnswer(a)
 	switch {
 	case about.fault != nil:
@@ -71,19 +71,19 @@ func (s *Server) logCall(ctx context.Context, op *operation, c *call, a answer, 
 	case op.Write && a.code != code.RateLimited:
 		level = max(level, slog.LevelInfo)
 	}
-	if !s.logger.Enabled(ctx, level) {
+	if !c.Logger.Enabled(ctx, level) {
 		return
 	}
 	// The platform has chosen the id. That of a write which was carried out stands in the state in clear anyway.
 	if about.request != "" && (a.code != "" || namesNumber(strings.ToUpper(about.request))) {
 		about.request = "(withheld)"
 	}
-	attrs := describeAnswer(op, a, s.clock().Sub(began))
+	attrs := describeAnswer(op, a, c.Clock().Sub(began))
 	for _, id := range []slog.Attr{
 		slog.String("platform", c.caller.Platform), slog.String("request_id", about.request),
 		slog.String("payment_id", about.payment), slog.String("refund_id", about.refund),
 		slog.String("grant_id", about.grant), slog.String("result", about.status),
-		slog.String("trace_id", s.tracer.TraceID(cmp.Or(about.payment, about.lookedUp))),
+		slog.String("trace_id", c.Tracer.TraceID(cmp.Or(about.payment, about.lookedUp))),
 	} {
 		if id.Value.String() != "" {
 			attrs = append(attrs, id)
@@ -93,10 +93,10 @@ func (s *Server) logCall(ctx context.Context, op *operation, c *call, a answer, 
 		attrs = append(attrs, slog.Bool("replay", true))
 	}
 	if about.fault != nil {
-		s.logger.LogAttrs(ctx, level, "request failed", append(attrs, slog.Any("error", about.fault))...)
+		c.Logger.LogAttrs(ctx, level, "request failed", append(attrs, slog.Any("error", about.fault))...)
 		return
 	}
-	s.logger.LogAttrs(ctx, level, "request", attrs...)
+	c.Logger.LogAttrs(ctx, level, "request", attrs...)
 }
 
 func judgeAnswer(a answer) slog.Level {

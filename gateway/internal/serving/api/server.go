@@ -79,38 +79,18 @@ var errDeps = errors.New("api: incomplete dependencies")
 
 // Server serves the API of one node. Make it with New; it starts no goroutine. Safe for concurrent use.
 type Server struct {
-	region     string
-	service    Service
-	log        consensus.Log
-	addresses  func(id string) string
-	hash       Hasher
-	auth       *auth
-	forwarded  CertificateHeader
-	writeAudit func(event string, attrs ...slog.Attr)
-	writeRead  func(ctx context.Context, r auditwriter.Read)
-	clock      func() time.Time
-	logger     *slog.Logger
-	metrics    *metrics
-	tracer     *telemetry.Tracer
-	slots      atomic.Int64 // requests in progress
-	slotsMax   int64
-	bills      chan struct{} // one for each daily bill that is being written
-	mux        *http.ServeMux
-	byPattern  map[string]*operation
-	byID       map[string]*operation
+	Deps
+	auth      *auth
+	metrics   *metrics
+	slots     atomic.Int64  // requests in progress
+	bills     chan struct{} // one for each daily bill that is being written
+	mux       *http.ServeMux
+	byPattern map[string]*operation
+	byID      map[string]*operation
+	shapes    func() (map[string]shape, error) // read when the first envelope arrives
 
-	nationalKeys *NationalKeys
-	shapes       func() (map[string]shape, error) // read when the first envelope arrives
-
-	gate      gate
-	patience  time.Duration // Deps.HoldBack
-	serves    func() bool
-	objection func() (string, string)
-	rejected  func(why code.Code) // Deps.PaymentRejected
-
-	rejectsPayments func(platform string) bool
-	certificates    Certificates
-	lastOverload    atomic.Pointer[overloadSeen]
+	gate         gate
+	lastOverload atomic.Pointer[overloadSeen]
 }
 
 var _ http.Handler = (*Server)(nil)
@@ -135,14 +115,8 @@ func New(d Deps) (*Server, error) {
 		d.ConcurrentMax = ConcurrentStandard
 	}
 	f := &Server{
-		region: d.Region, service: d.Service, log: d.Log, addresses: d.Addresses, hash: d.Hasher, auth: newAuth(d),
-		forwarded: d.Forwarded, writeRead: d.AuditRead,
-		clock: d.Clock, tracer: d.Tracer,
-		logger: d.Logger, metrics: m, writeAudit: d.Audit, slotsMax: int64(d.ConcurrentMax),
+		Deps: d, auth: newAuth(d), metrics: m, bills: make(chan struct{}, billsMax),
 		mux: http.NewServeMux(), byPattern: map[string]*operation{}, byID: map[string]*operation{},
-		nationalKeys: d.National, bills: make(chan struct{}, billsMax), patience: d.HoldBack, serves: d.Serves,
-		objection: d.Objection, rejected: d.PaymentRejected, rejectsPayments: d.RejectsPayments,
-		certificates: d.Certificates,
 	}
 	f.shapes = sync.OnceValues(func() (map[string]shape, error) { return readShapes(openAPI, Operations()) })
 	f.addRoutes(d.Gatherer)
@@ -181,7 +155,7 @@ func (s *Server) unknownPath() answer { return s.refusalAnswer(&Error{Code: code
 
 // ServeHTTP serves one request. It returns the request's Gongji-Call, by which a client recognizes its own response.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	w.Header().Set("Date", s.clock().UTC().Format(http.TimeFormat)) // clients date their signatures by it
+	w.Header().Set("Date", s.Clock().UTC().Format(http.TimeFormat)) // clients date their signatures by it
 	if id := r.Header.Get(headerCall); validID(id) {
 		w.Header().Set(headerCall, id)
 	}
@@ -194,16 +168,16 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // leaderAddress is the API address of the leader, "" while there is none.
 func (s *Server) leaderAddress() string {
-	l, _ := s.log.Leadership()
-	if s.addresses == nil {
+	l, _ := s.Log.Leadership()
+	if s.Addresses == nil {
 		return ""
 	}
-	return s.addresses(l.LeaderID)
+	return s.Addresses(l.LeaderID)
 }
 
 // serveOperation answers one operation, on this node or at the leader.
 func (s *Server) serveOperation(r *http.Request, op *operation) answer {
-	started := s.clock()
+	started := s.Clock()
 	s.gate.lastCall.Store(started.UnixMicro())
 	release, ok := s.takeSlot(op)
 	if !ok {
@@ -227,7 +201,7 @@ func (s *Server) performOrForward(ctx context.Context, r *http.Request, op *oper
 	}
 	var a answer
 	s.holdBack(ctx, func() hindrance {
-		if l, _ := s.log.Leadership(); l.Leader {
+		if l, _ := s.Log.Leadership(); l.Leader {
 			a = s.performIfServing(ctx, op, r, body)
 		} else {
 			a = s.forwardToLeader(ctx, op, r, body)
@@ -259,6 +233,7 @@ func readBody(r *http.Request) ([]byte, *Error) {
 
 // call is one operation under way at the leader.
 type call struct {
+	*Server
 	r         *http.Request
 	caller    Caller
 	body      []byte
@@ -276,7 +251,7 @@ func (s *Server) performOperation(ctx context.Context, op *operation, r *http.Re
 		defer func() {
 			if recover() != nil {
 				// The value of the panic may hold personal data of the request; the stack holds addresses only.
-				s.logger.ErrorContext(ctx, "panic while handling a request",
+				s.Logger.ErrorContext(ctx, "panic while handling a request",
 					slog.String("operation", op.ID), slog.String("stack", string(debug.Stack())))
 				a = s.refusalAnswer(apiError(errPanic, op.Write))
 			}
@@ -288,46 +263,47 @@ func (s *Server) performOperation(ctx context.Context, op *operation, r *http.Re
 
 // answerRequest identifies the caller and answers the call.
 func (s *Server) answerRequest(ctx context.Context, op *operation, r *http.Request, body []byte) answer {
-	l, _ := s.log.Leadership()
-	s.auth.term.updateLeadership(l, s.clock())
+	l, _ := s.Log.Leadership()
+	s.auth.term.updateLeadership(l, s.Clock())
 	if isNational(r) {
 		return s.nationalCall(ctx, op, r, body)
 	}
 	if s.isExcess(op, r, body) {
-		return s.refusalAnswerFor(ctx, op, NewOverload(s.region))
+		return s.refusalAnswerFor(ctx, op, NewOverload(s.Region))
 	}
 	caller, wrong := s.auth.identifyCaller(r, body, op.Operation)
 	if wrong != nil {
 		s.auditClaim(op, wrong)
 		return s.refusalAnswerFor(ctx, op, wrong.apiError())
 	}
-	return s.answerCall(ctx, op, &call{r: r, caller: caller, body: body})
+	c := &call{Server: s, r: r, caller: caller, body: body}
+	return c.answerCall(ctx, op)
 }
 
 // performCall does what a known caller asks. A signed write puts its nonce into the log with its command. Where no
 // command was written (the write was refused, or had been done before) and for a read dated ahead, the nonce is logged
 // by itself.
-func (s *Server) performCall(ctx context.Context, op *operation, c *call) answer {
+func (c *call) performCall(ctx context.Context, op *operation) answer {
 	if c.caller.Ahead && !op.Write {
-		if err := s.service.SpendNonce(ctx, *c.caller.Signed); err != nil {
-			return s.refusalAnswerFor(ctx, op, apiError(err, false))
+		if err := c.Service.SpendNonce(ctx, *c.caller.Signed); err != nil {
+			return c.refusalAnswerFor(ctx, op, apiError(err, false))
 		}
 	}
 	c.operation = op.ID
-	s.auditMissingEvidence(op, c.caller)
-	a, err := op.run(ctx, s, c)
+	c.auditMissingEvidence(op, c.caller)
+	a, err := op.run(ctx, c)
 	if c.caller.Signed != nil && op.Write && (err != nil || a.replay) && isDecided(err) {
-		if spent := s.service.SpendNonce(ctx, *c.caller.Signed); spent != nil {
+		if spent := c.Service.SpendNonce(ctx, *c.caller.Signed); spent != nil {
 			err = spent
 		}
 	}
-	s.auditRead(ctx, op, c, a, err)
+	c.auditRead(ctx, op, a, err)
 	if err == nil {
-		return s.keepGrantID(ctx, op, c, a)
+		return c.keepGrantID(ctx, op, a)
 	}
 	refused := apiError(err, op.Write)
 	if refused.Code == code.NotFound && strings.Contains(op.Path, "{payment_id}") {
-		if info, failed := s.service.Info(ctx); failed == nil && info.Recovering && info.Incomplete {
+		if info, failed := c.Service.Info(ctx); failed == nil && info.Recovering && info.Incomplete {
 			refused = apiError(&Error{Code: code.RegionRecovering}, op.Write) // it may still be recovered
 		}
 	}
@@ -337,7 +313,7 @@ func (s *Server) performCall(ctx context.Context, op *operation, c *call) answer
 	if refused.Code == codeInternal {
 		c.subject.fault = err
 	}
-	return s.refusalAnswerFor(ctx, op, refused)
+	return c.refusalAnswerFor(ctx, op, refused)
 }
 
 // isDecided reports whether an error is the final answer to a write. The others mean that nothing happened (no leader),
@@ -362,7 +338,7 @@ func (s *Server) refusalAnswerFor(ctx context.Context, op *operation, e *Error) 
 	s.countOverload(e)
 	p := s.completeProblem(e)
 	if op.hotline && p.Status >= http.StatusBadRequest && p.Status < http.StatusInternalServerError {
-		if rules, err := s.service.Rules(ctx); err == nil {
+		if rules, err := s.Service.Rules(ctx); err == nil {
 			p.Hotline = rules.Hotline
 		}
 	}
@@ -390,6 +366,6 @@ func (s *Server) newHTTPServer(handler http.Handler) *http.Server {
 	return &http.Server{
 		Handler: handler, MaxHeaderBytes: headerBytesMax, ReadHeaderTimeout: readHeaderTimeout, ReadTimeout: readTimeout,
 		WriteTimeout: writeTimeout, IdleTimeout: idleTimeout,
-		ErrorLog: slog.NewLogLogger(s.logger.Handler(), slog.LevelDebug),
+		ErrorLog: slog.NewLogLogger(s.Logger.Handler(), slog.LevelDebug),
 	}
 }

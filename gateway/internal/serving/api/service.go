@@ -97,14 +97,14 @@ func newMetrics(registerer prometheus.Registerer) (*metrics, error) {
 // observeAnswer counts an answer and logs it unless the leader has. Nothing that the request carried is logged:
 // even a path or a key id may hold personal data.
 func (s *Server) observeAnswer(ctx context.Context, op *operation, a answer, started time.Time) {
-	took := s.clock().Sub(started)
+	took := s.Clock().Sub(started)
 	code := labelAnswer(a)
 	s.metrics.requests.WithLabelValues(op.ID, strconv.Itoa(a.status), code).Inc()
 	s.metrics.seconds.WithLabelValues(op.ID).Observe(took.Seconds())
-	if s.rejected != nil && beginsPayment(op.ID) && a.code != "" {
-		s.rejected(a.code)
+	if s.PaymentRejected != nil && beginsPayment(op.ID) && a.code != "" {
+		s.PaymentRejected(a.code)
 	}
 	if !a.logged {
-		s.logger.LogAttrs(ctx, judgeAnswer(a), "request", describeAnswer(op, a, took)...)
+		s.Logger.LogAttrs(ctx, judgeAnswer(a), "request", describeAnswer(op, a, took)...)
 	}
 }

@@ -38,8 +38,8 @@ func isPlainTarget(s string) bool {
 
 // auditMissingEvidence audits a signed write whose request cannot be kept as evidence.
 func (s *Server) auditMissingEvidence(op *operation, c Caller) {
-	if op.Write && c.Signed != nil && c.Signed.Request == nil && s.writeAudit != nil {
-		s.writeAudit("request_not_kept", slog.String("reason", "form"), slog.String("operation", op.ID),
+	if op.Write && c.Signed != nil && c.Signed.Request == nil && s.Audit != nil {
+		s.Audit("request_not_kept", slog.String("reason", "form"), slog.String("operation", op.ID),
 			slog.String("key", c.Signed.Key))
 	}
 }

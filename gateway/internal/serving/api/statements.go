@@ -6,7 +6,6 @@ import (
 	"context"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -14,11 +13,11 @@ import (
 // statementDaysMax is how many days a statement may span: as long as request ids are kept.
 const statementDaysMax = 400
 
-func answerStatement(ctx context.Context, s *Server, c *call) (answer, error) {
+func answerStatement(ctx context.Context, c *call) (answer, error) {
 	var who person.Person
 	var q ledger.StatementQuery
 	role, allowMissing := "", false
-	err := s.readQuestion(c, func(o *object) {
+	err := c.readQuestion(func(o *object) {
 		who = o.person("person", required)
 		role = o.word("role", required, client.RolePayer, client.RoleBeneficiary)
 		q.From, q.To = o.date("from"), o.date("to")
@@ -26,9 +25,9 @@ func answerStatement(ctx context.Context, s *Server, c *call) (answer, error) {
 		q.Rows = o.word("view", optional, client.ViewMovements, client.ViewRows) == client.ViewRows
 		allowMissing = o.flagOr("allow_missing", false)
 		if q.From.Valid() && q.To.Valid() && (q.To < q.From || q.To-q.From >= statementDaysMax) {
-			o.form.refuseValue(code.RefuseWith(code.InvalidRequest, "/to",
+			o.refuseMember("to",
 				"The end date (to) must not be before the start date (from), and the range must not exceed 400 days.",
-				"结束日期早于开始日期，或查询区间超过400天。"))
+				"结束日期早于开始日期，或查询区间超过400天。")
 		}
 	})
 	if err != nil {
@@ -36,19 +35,19 @@ func answerStatement(ctx context.Context, s *Server, c *call) (answer, error) {
 	}
 	return answerPage(q.Limit, func(limit int) (any, error) {
 		q.Limit = limit
-		return s.service.Statement(ctx, who, role, q, allowMissing)
+		return c.Service.Statement(ctx, who, role, q, allowMissing)
 	})
 }
 
-func answerQuota(ctx context.Context, s *Server, c *call) (answer, error) {
+func answerQuota(ctx context.Context, c *call) (answer, error) {
 	var who person.Person
 	limit, cursor := 0, ""
-	err := s.readQuestion(c, func(o *object) {
+	err := c.readQuestion(func(o *object) {
 		who = o.person("person", required)
 		limit, cursor = o.pageOptions()
 	})
 	if err != nil {
 		return answer{}, err
 	}
-	return answerWith(s.service.Quota(ctx, who, limit, cursor))
+	return answerWith(c.Service.Quota(ctx, who, limit, cursor))
 }

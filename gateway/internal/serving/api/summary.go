@@ -8,14 +8,10 @@ import (
 	"gongji/gateway/internal/domain/person"
 )
 
-func summarizeGrants(ctx context.Context, s *Server, c *call) (answer, error) {
+func summarizeGrants(ctx context.Context, c *call) (answer, error) {
 	var who person.Person
-	if err := s.readQuestion(c, func(o *object) { who = o.person("beneficiary", required) }); err != nil {
+	if err := c.readQuestion(func(o *object) { who = o.person("beneficiary", required) }); err != nil {
 		return answer{}, err
 	}
-	return answerWith(s.service.Summary(ctx, who))
-}
-
-func listRegions(ctx context.Context, s *Server, c *call) (answer, error) {
-	return answerInfo(ctx, c, s.service.Regions)
+	return answerWith(c.Service.Summary(ctx, who))
 }

@@ -17,12 +17,12 @@ type Supervision interface {
 	Movements(ctx context.Context, platform, cursor string, limit int) (client.MovementList, error)
 }
 
-func listMovements(ctx context.Context, s *Server, c *call) (answer, error) {
+func listMovements(ctx context.Context, c *call) (answer, error) {
 	limit, cursor := 0, ""
-	if err := s.readQuery(c, func(o *object) { limit, cursor = o.pageOptions() }); err != nil {
+	if err := c.readQuery(func(o *object) { limit, cursor = o.pageOptions() }); err != nil {
 		return answer{}, err
 	}
 	return answerPage(limit, func(limit int) (any, error) {
-		return s.service.Movements(ctx, c.caller.Platform, cursor, limit)
+		return c.Service.Movements(ctx, c.caller.Platform, cursor, limit)
 	})
 }

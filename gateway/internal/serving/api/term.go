@@ -134,9 +134,9 @@ func (s *Server) HandOnReads(number uint64) []byte {
 func (s *Server) WatchLeadership(ctx context.Context) error {
 	defer s.gate.stopped.Store(true)
 	for {
-		l, changed := s.log.Leadership()
+		l, changed := s.Log.Leadership()
 		s.gate.noteLeader(l.LeaderID != "")
-		s.auth.term.updateLeadership(l, s.clock())
+		s.auth.term.updateLeadership(l, s.Clock())
 		if l.Leader {
 			s.auth.term.inheritReads()
 		}

@@ -19,18 +19,14 @@ type TopUps interface {
 	TopUps(ctx context.Context, grantID string) (client.TopUpList, error)
 }
 
-func createTopUp(ctx context.Context, s *Server, c *call) (answer, error) {
+func createTopUp(ctx context.Context, c *call) (answer, error) {
 	var amount money.Amount
-	return s.answerWrite(ctx, c, writeSteps{
+	return c.answerWrite(ctx, writeSteps{
 		read:  func(o *object) { amount = o.positiveAmount("amount", required) },
-		check: s.checkGrant,
+		check: c.checkGrant,
 		run: func(key ledger.Request, id string) (any, bool, error) {
-			return s.service.CreateTopUp(ctx, key, id, amount)
+			return c.Service.CreateTopUp(ctx, key, id, amount)
 		},
 		creates: true,
 	})
-}
-
-func listTopUps(ctx context.Context, s *Server, c *call) (answer, error) {
-	return answerGrantRead(ctx, s, c, s.service.TopUps)
 }

@@ -10,22 +10,22 @@ import (
 	"gongji/gateway/client"
 )
 
-func getTrace(ctx context.Context, s *Server, c *call) (answer, error) {
+func getTrace(ctx context.Context, c *call) (answer, error) {
 	return answerRead(ctx, c, func(ctx context.Context, id string) (client.Trace, error) {
-		maker, err := s.checkMaker(ctx, c, id, reachTraces)
+		maker, err := c.checkMaker(ctx, id, reachTraces)
 		if err != nil {
 			return client.Trace{}, err
 		}
-		return s.service.Trace(ctx, maker, id)
+		return c.Service.Trace(ctx, maker, id)
 	})
 }
 
-func getEvidence(ctx context.Context, s *Server, c *call) (answer, error) {
+func getEvidence(ctx context.Context, c *call) (answer, error) {
 	return answerRead(ctx, c, func(ctx context.Context, id string) (json.RawMessage, error) {
-		maker, err := s.checkMaker(ctx, c, id, reachTraces)
+		maker, err := c.checkMaker(ctx, id, reachTraces)
 		if err != nil {
 			return nil, err
 		}
-		return s.service.Evidence(ctx, maker, id)
+		return c.Service.Evidence(ctx, maker, id)
 	})
 }

@@ -3,7 +3,6 @@ package api
 // This file carries out writes in their fixed order of checks, and answers repeats.
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"strings"
@@ -15,7 +14,7 @@ import (
 
 // newForm makes a form for a request of today.
 func (s *Server) newForm() *form {
-	return &form{resolve: s.service.ResolveRegion, today: date.Of(s.clock()), birthType: s.service.BirthCertificateType()}
+	return &form{resolve: s.Service.ResolveRegion, today: date.Of(s.Clock()), birthType: s.Service.BirthCertificateType()}
 }
 
 // pathID is the id in the path, the third segment of all of them; not_found if no id can look like it.
@@ -74,14 +73,14 @@ type writeSteps struct {
 	findsRepeats bool
 	// check comes after the other 400s. It returns the id of what the path names, if the caller may change it; nil: the
 	// path names nothing.
-	check func(ctx context.Context, c *call) (string, error)
+	check func(ctx context.Context) (string, error)
 	// run carries the write out. It returns the whole answer, and whether the request is a repeat.
 	run     func(key ledger.Request, id string) (any, bool, error)
 	creates bool // what is new answers 201
 }
 
 // answerWrite answers a write: form and request id, replay or conflict, other 400s, the rest.
-func (s *Server) answerWrite(ctx context.Context, c *call, w writeSteps) (answer, error) {
+func (c *call) answerWrite(ctx context.Context, w writeSteps) (answer, error) {
 	var body node
 	var err error
 	if w.query != nil {
@@ -92,13 +91,13 @@ func (s *Server) answerWrite(ctx context.Context, c *call, w writeSteps) (answer
 	if err != nil {
 		return answer{}, err
 	}
-	form := s.newForm()
+	form := c.newForm()
 	o := form.rootObject(&body)
 	key := ledger.Request{
-		Platform: c.caller.Platform, ID: o.requestID(), Digest: requestDigest(s.hash, c.r.Method, c.r.URL.Path, &body),
+		Platform: c.caller.Platform, ID: o.requestID(), Digest: requestDigest(c.Hasher, c.r.Method, c.r.URL.Path, &body),
 		Auth: c.caller.Signed,
 	}
-	key.Resolved = s.resolvedDigest(c, &body)
+	key.Resolved = c.resolvedDigest(&body)
 	if validID(key.ID) {
 		c.subject.request = key.ID
 	}
@@ -108,28 +107,28 @@ func (s *Server) answerWrite(ctx context.Context, c *call, w writeSteps) (answer
 	if o.refuseUnknown(); form.formError != nil {
 		return answer{}, form.formError
 	}
-	return s.carryOutWrite(ctx, c, key, &w, form.valueError)
+	return c.carryOutWrite(ctx, key, &w, form.valueError)
 }
 
 // carryOutWrite answers a write of good form. wrong is what is wrong with its values; a repeat is answered before that.
-func (s *Server) carryOutWrite(
-	ctx context.Context, c *call, key ledger.Request, w *writeSteps, wrong error,
+func (c *call) carryOutWrite(
+	ctx context.Context, key ledger.Request, w *writeSteps, wrong error,
 ) (answer, error) {
 	id := ""
-	checked := w.findsRepeats && wrong == nil && !s.service.HasRequest(key)
+	checked := w.findsRepeats && wrong == nil && !c.Service.HasRequest(key)
 	if checked {
-		id, wrong = w.check(ctx, c)
+		id, wrong = w.check(ctx)
 	}
 	if !checked || wrong != nil {
-		earlier, err := s.service.FindRequest(ctx, key)
+		earlier, err := c.Service.FindRequest(ctx, key)
 		if err != nil {
 			return answer{}, err
 		}
 		if earlier != nil && !w.answersReplay {
-			return s.answerReplay(ctx, c, earlier)
+			return c.answerReplay(ctx, earlier)
 		}
 		if wrong == nil && w.check != nil {
-			id, wrong = w.check(ctx, c)
+			id, wrong = w.check(ctx)
 		}
 	}
 	if wrong != nil {
@@ -142,7 +141,7 @@ func (s *Server) carryOutWrite(
 		a.status = http.StatusCreated
 	}
 	a.replay = replay
-	s.observePayment(c, result, &a)
+	c.observePayment(result, &a)
 	return a, err
 }
 
@@ -155,27 +154,27 @@ func answerWith(result any, err error) (answer, error) {
 }
 
 // answerReplay answers a repeat with the present state of what the request made.
-func (s *Server) answerReplay(ctx context.Context, c *call, earlier *ledger.RequestRecord) (answer, error) {
+func (c *call) answerReplay(ctx context.Context, earlier *ledger.RequestRecord) (answer, error) {
 	var result any
 	var err error
 	switch earlier.Result {
 	case ledger.RequestResultGrant:
-		result, err = s.service.Grant(ctx, earlier.ID)
+		result, err = c.Service.Grant(ctx, earlier.ID)
 	case ledger.RequestResultRefund:
-		result, err = s.readRefund(ctx, c, earlier.ID)
+		result, err = c.readRefund(ctx, earlier.ID)
 	case ledger.RequestResultTopUp:
-		result, err = s.service.TopUp(ctx, earlier.ID)
+		result, err = c.Service.TopUp(ctx, earlier.ID)
 	case ledger.RequestResultMandate:
-		result, err = s.service.Mandate(ctx, earlier.ID)
+		result, err = c.Service.Mandate(ctx, earlier.ID)
 	case ledger.RequestResultMandates:
-		result, err = s.service.Mandates(ctx, earlier.ID)
+		result, err = c.Service.Mandates(ctx, earlier.ID)
 	default:
-		result, err = s.readPayment(ctx, c, earlier.ID)
+		result, err = c.readPayment(ctx, earlier.ID)
 	}
 	c.subject.noteResult(result)
 	a, err := answerWith(result, err)
 	a.replay = true
-	s.observePayment(c, result, &a)
+	c.observePayment(result, &a)
 	return a, err
 }
 
@@ -185,6 +184,13 @@ func answerInfo[T any](ctx context.Context, c *call, read func(context.Context) 
 		return answer{}, err
 	}
 	return answerWith(read(ctx))
+}
+
+// serveInfo returns the handler of a read without arguments.
+func serveInfo[T any](read func(Service, context.Context) (T, error)) handler {
+	return func(ctx context.Context, c *call) (answer, error) {
+		return answerInfo(ctx, c, func(ctx context.Context) (T, error) { return read(c.Service, ctx) })
+	}
 }
 
 // answerRead answers a read of what the id in the path names.
@@ -197,17 +203,17 @@ func answerRead[T any](ctx context.Context, c *call, read func(context.Context, 
 }
 
 // readQuestion reads the body of a call without any effect. Such a call needs no request id, and ignores one.
-func (s *Server) readQuestion(c *call, read func(o *object)) error {
+func (c *call) readQuestion(read func(o *object)) error {
 	body, err := parseJSON(c.body, false)
 	if err != nil {
 		return err
 	}
-	form := s.newForm()
+	form := c.newForm()
 	o := form.rootObject(&body)
 	o.ignoreMember("request_id")
 	read(o)
 	o.refuseUnknown()
-	if err = cmp.Or(form.formError, form.valueError); err == nil {
+	if err = form.err(); err == nil {
 		c.subject.person = form.named
 	}
 	return err
