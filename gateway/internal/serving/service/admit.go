@@ -15,7 +15,6 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/ledger"
@@ -58,7 +57,7 @@ func (p *pass) leave() {
 // RejectsPayments reports whether a new payment of a platform would be rejected without waiting. It reports false
 // on the day of a restore and the next, when the request may be the retry of a payment that was lost.
 func (s *Service) RejectsPayments(platform string) bool {
-	return s.gate.Rejects(platform) && !s.Ledger.InForce().History.MayBeRetry(date.Of(s.Now()).AddDays(-1))
+	return s.gate.Rejects(platform) && !s.Ledger.InForce().History.MayBeRetry(s.today().AddDays(-1))
 }
 
 // PaceHandshakes returns a TLS configuration for the API whose handshakes leave CPU time for payments.

@@ -116,7 +116,7 @@ func (c *billCall) adoptLostPayment(ctx context.Context) (bool, error) {
 	o.AutoConfirm = false
 	for key := range c.Variants {
 		id := c.s.newPaymentID(key, &o)
-		lost, err := read(ctx, c.s, func(v ledger.View) (*ledger.PaymentRecord, error) { return v.FindLostPayment(id) })
+		lost, err := readByID(ctx, c.s, ledger.View.FindLostPayment, id)
 		if lost == nil {
 			return false, err
 		}
@@ -228,11 +228,10 @@ func (c *billCall) isCrowdedOut(others money.Amount) bool {
 
 // conflict is the error for a request ID that the platform has used for something else.
 func (c *billCall) conflict() error {
-	e := c.s.newRefusal(code.Conflict)
-	e.Detail = "This request ID was already used for another request, so this call has changed nothing. Check that you " +
-		"sent the stored request, and that your program gives each request a new ID."
-	e.DetailZH = "该请求号已用于其他请求，本次调用未作任何更改。请核对发送的是否为所保存的请求，以及程序是否为每个请求生成新的请求号。"
-	return e
+	return c.s.newExplainedRefusal(code.Conflict,
+		"This request ID was already used for another request, so this call has changed nothing. Check that you "+
+			"sent the stored request, and that your program gives each request a new ID.",
+		"该请求号已用于其他请求，本次调用未作任何更改。请核对发送的是否为所保存的请求，以及程序是否为每个请求生成新的请求号。")
 }
 
 // finish completes a result with the request and its payment.

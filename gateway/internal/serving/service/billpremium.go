@@ -84,7 +84,7 @@ func (c *billCall) judgePremiumPayment(ctx context.Context, id string) (premiumS
 	if id == "" {
 		return premiumFree, nil
 	}
-	p, err := read(ctx, c.s, func(v ledger.View) (*ledger.PaymentRecord, error) { return v.Payment(id) })
+	p, err := readByID(ctx, c.s, ledger.View.Payment, id)
 	switch {
 	case err != nil:
 		return premiumFree, err

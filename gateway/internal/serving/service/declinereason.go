@@ -110,7 +110,7 @@ func offeredWallets(ticket *wirepb.Ticket) []string {
 
 // walletsForLog is offeredWallets for a command. It is empty until all nodes can read the field.
 func (s *Service) walletsForLog(ticket *wirepb.Ticket) []string {
-	if s.Ledger.InForce().Format < ledger.FormatWallet {
+	if !s.hasFormat(ledger.FormatWallet) {
 		return nil
 	}
 	return offeredWallets(ticket)

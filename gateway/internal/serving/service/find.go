@@ -14,6 +14,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
@@ -120,11 +121,7 @@ func (q *inquiry) describeMatches(ctx context.Context) (admin.Findings, error) {
 }
 
 func (s *Service) listPeers() []string {
-	var peers []string
-	for _, peer := range s.Ledger.InForce().Peers() {
-		peers = append(peers, string(peer))
-	}
-	return peers
+	return policy.WordsOf(s.Ledger.InForce().Peers())
 }
 
 // chooseRegions returns those that are asked which payments match. An identity number goes only to regions that have it

@@ -8,11 +8,11 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/lists"
 )
 
 // PatchGrant changes a grant.
@@ -131,11 +131,8 @@ func (s *Service) SetOrder(
 
 // usableGrants are the ids of a beneficiary's usable grants in the order in force.
 func (s *Service) usableGrants(v ledger.View, beneficiary string) ([]string, error) {
-	day := date.Of(s.Now())
+	day := s.today()
 	ordered, err := v.UsableGrants(beneficiary, day)
-	entries := make([]grant.Entry, 0, len(ordered))
-	for _, indexed := range ordered {
-		entries = append(entries, indexed.Entry)
-	}
+	entries := lists.Map(ordered, func(x ledger.IndexRecord) grant.Entry { return x.Entry })
 	return grant.UsableIDs(entries, day), err
 }

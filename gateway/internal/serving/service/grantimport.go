@@ -66,7 +66,7 @@ func (s *Service) AwaitImportedWallet(ctx context.Context, grantID string) (bool
 	var c *ledger.Cover
 	var err error
 	hasResponse := func() (bool, error) {
-		c, err = leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (*ledger.Cover, error) { return v.Cover(grantID) })
+		c, err = leader.FindInOwnState(s.Log, s.Ledger, ledger.View.Cover, grantID)
 		return c == nil || c.Short || c.Call == 0 || c.Number > 1, err
 	}
 	done, _ := hasResponse()

@@ -10,7 +10,6 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
@@ -95,7 +94,7 @@ func (s *Service) awaitCover(ctx context.Context, id string) {
 	wait, cancel := context.WithTimeout(ctx, noticeWait)
 	defer cancel()
 	_ = s.Exchange.WaitForChange(wait, id, func() (bool, error) {
-		c, err := leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (*ledger.Cover, error) { return v.Cover(id) })
+		c, err := leader.FindInOwnState(s.Log, s.Ledger, ledger.View.Cover, id)
 		return c == nil || c.Call == 0, err
 	})
 }
@@ -112,10 +111,7 @@ func (s *Service) grantCommand(ctx context.Context, key ledger.Request, r grant.
 	if err != nil {
 		return nil, s.queryError(err, s.Self)
 	}
-	standing := policy.Standing{
-		Known: known.Facts.Known, Scheme: policy.Scheme(known.Facts.Scheme),
-		Status: policy.InsuredStatus(known.Facts.Status),
-	}
+	standing := known.Facts.Standing()
 	if key.Platform == ledger.ImportPlatform { // the log decides, by its format
 		standing = grant.IgnoreSuspension(standing)
 	}
@@ -123,8 +119,8 @@ func (s *Service) grantCommand(ctx context.Context, key ledger.Request, r grant.
 		return nil, err
 	}
 	c.PayerFacts = &known.Facts
-	c.ImplausibleAges = s.Ledger.InForce().Format >= ledger.FormatWallet &&
-		!policy.PlausibleAges(r.Terms.Relation, r.Payer.Number, beneficiary.Number, date.Of(s.Now()))
+	c.ImplausibleAges = s.hasFormat(ledger.FormatWallet) &&
+		!policy.PlausibleAges(r.Terms.Relation, r.Payer.Number, beneficiary.Number, s.today())
 	home := federation.Region(beneficiary.Region)
 	if !s.Ledger.InForce().PairForGrant(s.Now(), home, r.Terms) {
 		return nil, s.refuseClosedPair(r.Terms, home)
@@ -243,7 +239,7 @@ func (s *Service) clientGrant(v ledger.View, g *ledger.GrantRecord) (client.Gran
 	payer.Region, beneficiary.Region = g.PayerRegion, g.BeneficiaryRegion // either may have moved
 	t := g.Terms
 	out := client.Grant{
-		GrantID: g.ID, Status: string(g.EffectiveStatus(date.Of(s.Now()))),
+		GrantID: g.ID, Status: string(g.EffectiveStatus(s.today())),
 		Hotline: s.hotline(), RequestID: g.Request,
 		Payer: payer, Beneficiary: beneficiary, Relation: string(t.Relation), Channel: string(t.Channel),
 		ClerkID: t.ClerkID, ScanDigest: t.ScanDigest, Consent: client.Consent(t.Consent), Proofs: []client.Proof{},

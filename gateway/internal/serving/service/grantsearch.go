@@ -9,7 +9,6 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/ledger"
@@ -114,10 +113,11 @@ func (s *Service) findNamed(ctx context.Context, who person.Person, role string)
 // clientIndexedGrant is an entry of the index as the API shows a grant; the grant itself if this region keeps it.
 func (s *Service) clientIndexedGrant(v ledger.View, x *ledger.IndexRecord) (client.Grant, error) {
 	if x.PayerRegion == string(s.Self) {
-		if g, err := v.Grant(x.Entry.ID); err != nil || g != nil {
-			if err != nil {
-				return client.Grant{}, err
-			}
+		g, err := v.Grant(x.Entry.ID)
+		if err != nil {
+			return client.Grant{}, err
+		}
+		if g != nil {
 			return s.clientGrant(v, g)
 		}
 	}
@@ -127,7 +127,7 @@ func (s *Service) clientIndexedGrant(v ledger.View, x *ledger.IndexRecord) (clie
 	}
 	beneficiary.Region = string(s.Self) // the record of a person who moved here names their earlier region
 	return withEndCause(client.Grant{
-		GrantID: x.Entry.ID, Status: string(x.Entry.EffectiveStatus(date.Of(s.Now()))),
+		GrantID: x.Entry.ID, Status: string(x.Entry.EffectiveStatus(s.today())),
 		Hotline:     x.Hotline,
 		Payer:       client.MaskedPerson{IDNumber: x.Payer, Name: x.PayerName, Region: x.PayerRegion},
 		Beneficiary: beneficiary, Relation: x.Relation, Channel: x.Channel, Proofs: []client.Proof{},

@@ -6,7 +6,6 @@ import (
 	"context"
 
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/leader"
@@ -16,7 +15,7 @@ import (
 // checkInstitution rejects an institution that is not designated today for the order's kind and purpose. Only a
 // rejection needs the newest state, so an accepted payment costs no call to the followers.
 func (s *Service) checkInstitution(ctx context.Context, rules *policy.Rules, o *payment.Order) error {
-	today := date.Of(s.Now())
+	today := s.today()
 	find := func(v ledger.View) (*policy.Designation, error) { return v.Institution(rules, o.Institution) }
 	d, err := leader.ReadOwnState(s.Log, s.Ledger, find)
 	if err != nil || !d.Covers(o.InstitutionKind, o.Purpose, today) {
@@ -41,7 +40,7 @@ func (s *Service) checkInstitution(ctx context.Context, rules *policy.Rules, o *
 
 // findTaxOffice returns the code of the institution at which the region collects a premium.
 func (s *Service) findTaxOffice(ctx context.Context, rules *policy.Rules, p policy.Purpose) (string, error) {
-	office, err := read(ctx, s, func(v ledger.View) (string, error) { return v.TaxOffice(rules, p, date.Of(s.Now())) })
+	office, err := read(ctx, s, func(v ledger.View) (string, error) { return v.TaxOffice(rules, p, s.today()) })
 	if err == nil && office == "" {
 		err = code.Refuse(code.InstitutionNotDesignated, "")
 	}

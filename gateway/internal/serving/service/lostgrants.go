@@ -24,10 +24,9 @@ func (s *Service) CurrentGrantID(ctx context.Context, id string) (string, error)
 		if g, failed := v.Grant(current); g != nil || failed != nil {
 			return current, failed
 		}
-		e := s.newRefusal(code.NotFound)
-		e.Detail = "This region has no such grant, but a restore may have lost it. This request was not stored. If you " +
-			"send the grant's creation again, send this request again afterward."
-		e.DetailZH = "本统筹区没有该授权，它可能已在还原时丢失。本请求未被保存。如果重新发送该授权的建立请求，请随后再次发送本请求。"
-		return "", e
+		return "", s.newExplainedRefusal(code.NotFound,
+			"This region has no such grant, but a restore may have lost it. This request was not stored. If you "+
+				"send the grant's creation again, send this request again afterward.",
+			"本统筹区没有该授权，它可能已在还原时丢失。本请求未被保存。如果重新发送该授权的建立请求，请随后再次发送本请求。")
 	})
 }

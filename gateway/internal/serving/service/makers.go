@@ -19,9 +19,7 @@ import (
 // PaymentMaker names the platform that asked for a payment. That never changes, so the state of this node is enough if
 // it has the payment; if not, the node may be behind, and the leader's state is read.
 func (s *Service) PaymentMaker(ctx context.Context, id string) (string, error) {
-	p, err := leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (*ledger.PaymentRecord, error) {
-		return v.Payment(id)
-	})
+	p, err := leader.FindInOwnState(s.Log, s.Ledger, ledger.View.Payment, id)
 	if err != nil || p == nil {
 		if p, err = s.findPayment(ctx, id); err != nil {
 			return "", err
@@ -97,11 +95,10 @@ func (s *Service) isMakerByRequest(
 		return false, err
 	}
 	if maker == "" && len(source.MissingArchives()) > 0 {
-		refusal := s.newRefusal(code.Timeout)
-		refusal.Detail = "The archive that records which platform created the grant is not on this node's disk. Retry " +
-			"later."
-		refusal.DetailZH = "记载该授权由谁提交的存档不在本节点磁盘上，请稍后重试。"
-		return false, refusal
+		return false, s.newExplainedRefusal(code.Timeout,
+			"The archive that records which platform created the grant is not on this node's disk. Retry "+
+				"later.",
+			"记载该授权由谁提交的存档不在本节点磁盘上，请稍后重试。")
 	}
 	return maker == "" || slices.Contains(platforms, maker), nil
 }

@@ -10,7 +10,6 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
@@ -39,7 +38,7 @@ func (s *Service) CreateMandate(
 	}
 	o, err := s.propose(ctx, &ledger.MakeMandate{
 		Request: key, MandateID: s.Vault.ID("m-" + string(s.Self)), GrantID: grantID, Purpose: purpose, MaxAmount: most,
-		Unchecked: unchecked && s.Ledger.InForce().Format >= ledger.FormatRoutine,
+		Unchecked: unchecked && s.hasFormat(ledger.FormatRoutine),
 	})
 	if err != nil {
 		return client.Mandate{}, false, err
@@ -59,7 +58,7 @@ func (s *Service) lacksPremiums(ctx context.Context, grantID string) (bool, erro
 	var home string
 	beneficiary, err := read(ctx, s, func(v ledger.View) (*ledger.PersonRecord, error) {
 		g, failed := v.Grant(grantID)
-		if g == nil || g.EffectiveStatus(date.Of(s.Now())) != grant.StatusActive {
+		if g == nil || g.EffectiveStatus(s.today()) != grant.StatusActive {
 			return nil, failed // the ledger rejects the mandate
 		}
 		home = g.BeneficiaryRegion
@@ -129,7 +128,7 @@ func (s *Service) readMandates(v ledger.View, grantID string) (client.MandateLis
 	if err != nil || rec == nil {
 		return out, err
 	}
-	over := g.EffectiveStatus(date.Of(s.Now())).Final()
+	over := g.EffectiveStatus(s.today()).Final()
 	for _, m := range rec.List {
 		shown := client.Mandate{
 			MandateID: m.ID, GrantID: grantID, Purpose: string(m.Purpose), Status: m.Status, MaxAmount: LimitText(m.MaxAmount),

@@ -11,6 +11,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/serving/notice"
 )
 
@@ -57,20 +58,22 @@ func (s *Service) SetNoticeKinds(
 	if err := s.checkFeedFormat("/kinds"); err != nil {
 		return client.AddressList{}, false, err
 	}
-	o, err := s.propose(ctx, &ledger.SetNoticeKinds{Request: key, Kinds: kinds})
-	if err != nil {
-		return client.AddressList{}, false, err
-	}
-	list, err := s.Addresses(ctx, key.Platform)
-	return list, o.Replay, err
+	return s.changeSubscription(ctx, key.Platform, &ledger.SetNoticeKinds{Request: key, Kinds: kinds})
 }
 
 // SetAddresses replaces the addresses of the request's platform.
 func (s *Service) SetAddresses(ctx context.Context, key ledger.Request, to []string) (client.AddressList, bool, error) {
-	o, err := s.propose(ctx, &ledger.SetAddresses{Request: key, URLs: to})
+	return s.changeSubscription(ctx, key.Platform, &ledger.SetAddresses{Request: key, URLs: to})
+}
+
+// changeSubscription proposes a change of a platform's subscription, and returns the subscription after it.
+func (s *Service) changeSubscription(
+	ctx context.Context, platform string, c state.Command,
+) (client.AddressList, bool, error) {
+	o, err := s.propose(ctx, c)
 	if err != nil {
 		return client.AddressList{}, false, err
 	}
-	list, err := s.Addresses(ctx, key.Platform)
+	list, err := s.Addresses(ctx, platform)
 	return list, o.Replay, err
 }

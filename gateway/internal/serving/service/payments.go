@@ -77,10 +77,9 @@ func (s *Service) checkMayBegin(with federation.Region) error {
 	inForce := s.Ledger.InForce()
 	now := s.Now()
 	if inForce.ExpiryStops(now, with) {
-		e := s.newRefusal(code.RegionUnreachable)
-		e.Detail = "The federation's directory has expired. New holds are blocked until a new directory takes effect."
-		e.DetailZH = "成员目录已过期，新目录生效前不办理新的资金冻结。"
-		return e
+		return s.newExplainedRefusal(code.RegionUnreachable,
+			"The federation's directory has expired. New holds are blocked until a new directory takes effect.",
+			"成员目录已过期，新目录生效前不办理新的资金冻结。")
 	}
 	if with != s.Self {
 		if err := s.checkOwnKeys(); err != nil {
@@ -88,10 +87,9 @@ func (s *Service) checkMayBegin(with federation.Region) error {
 		}
 	}
 	if inForce.IsPaused(with) {
-		e := s.newRefusal(code.RegionPairClosed)
-		e.Detail = "The region's operators have paused new payments. Use another payment method, or contact the operators."
-		e.DetailZH = "统筹区已暂停受理新的共济支付，请改用其他方式支付或联系统筹区。"
-		return e
+		return s.newExplainedRefusal(code.RegionPairClosed,
+			"The region's operators have paused new payments. Use another payment method, or contact the operators.",
+			"统筹区已暂停受理新的共济支付，请改用其他方式支付或联系统筹区。")
 	}
 	if !inForce.PairOpen(now, with) {
 		return s.newRefusal(code.RegionPairClosed)
@@ -231,7 +229,7 @@ func (s *Service) paymentCommand(
 	}
 	c.InsuredYear = o.InsuredYear
 	c.ArchivedShares = s.findArchivedShares(o.Institution, o.Bill.ID)
-	c.AsksHome = ticket.GetKeepsPremiums() && s.Ledger.InForce().Format >= ledger.FormatAlarms
+	c.AsksHome = ticket.GetKeepsPremiums() && s.hasFormat(ledger.FormatAlarms)
 	c.Ticket, c.Persons = s.commitTicket(proof, o.Beneficiary, c.Beneficiary.Sealed)
 	return c, nil
 }
@@ -339,7 +337,7 @@ func (s *Service) awaitRecord(
 
 // findPayment returns the newest state of a payment. It returns not_found instead of a nil record.
 func (s *Service) findPayment(ctx context.Context, id string) (*ledger.PaymentRecord, error) {
-	return orNotFound(read(ctx, s, func(v ledger.View) (*ledger.PaymentRecord, error) { return v.Payment(id) }))
+	return orNotFound(readByID(ctx, s, ledger.View.Payment, id))
 }
 
 // Payment returns the newest state of a payment, as the API shows it. After a restore, it fails with region_recovering

@@ -13,7 +13,6 @@ import (
 	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
@@ -77,7 +76,7 @@ func (s *Service) checkEarlierPremium(ctx context.Context, paymentID string) err
 	if paymentID == "" {
 		return nil
 	}
-	p, err := read(ctx, s, func(v ledger.View) (*ledger.PaymentRecord, error) { return v.Payment(paymentID) })
+	p, err := readByID(ctx, s, ledger.View.Payment, paymentID)
 	if err == nil && (p == nil || p.PremiumAmount(s.Ledger.InForce().Format) > 0) {
 		return s.newRefusal(code.PremiumPaid)
 	}
@@ -135,7 +134,7 @@ func (s *Service) premiumOrder(ctx context.Context, o PremiumOrder) (payment.Ord
 	return payment.Order{
 		Beneficiary: o.Who, Credential: payment.ECredential, Holder: o.Who.Number,
 		Institution: office, InstitutionKind: policy.KindTax, Purpose: p.Purpose,
-		VisitID: bill, VisitDate: date.Of(s.Now()), Bill: payment.Bill{ID: bill, Total: p.Amount, SelfBorne: p.Amount},
+		VisitID: bill, VisitDate: s.today(), Bill: payment.Bill{ID: bill, Total: p.Amount, SelfBorne: p.Amount},
 		Amount: p.Amount, DecideWithin: premiumTimeLimit, Grants: o.Grants,
 	}, nil
 }

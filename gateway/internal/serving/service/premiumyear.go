@@ -4,7 +4,6 @@ package service
 
 import (
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/formats/wire/wirepb"
@@ -15,7 +14,7 @@ import (
 // regions cannot record. It sets the order's insured year to the one that the home has checked.
 func (s *Service) checkPremiumTicket(o *payment.Order, ticket *wirepb.Ticket) error {
 	year, refusal := int(ticket.GetInsuredYear()), code.Code(ticket.GetCode())
-	isUpgraded := s.Ledger.InForce().Format >= ledger.FormatWallet
+	isUpgraded := s.hasFormat(ledger.FormatWallet)
 	switch {
 	case !o.Purpose.Premium():
 	case o.InsuredYear != 0 && !isUpgraded:
@@ -37,7 +36,7 @@ func (s *Service) checkPremiumTicket(o *payment.Order, ticket *wirepb.Ticket) er
 			"The person's home region does not support insured_year yet. Omit the field to pay for the year that its "+
 				"season collects for.",
 			"参保地尚不支持 insured_year。删去该字段即可缴纳其缴费期对应年度的保费。")
-	case isUpgraded && ledger.IsInsuredYear(year, date.Of(s.Now())):
+	case isUpgraded && ledger.IsInsuredYear(year, s.today()):
 		o.InsuredYear = year
 	}
 	return nil

@@ -7,7 +7,6 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
@@ -90,7 +89,7 @@ func clientQuota(q *ledger.AccountQuota) client.Quota {
 
 func (s *Service) clientGrantQuotas(v ledger.View, q *ledger.AccountQuota) ([]client.GrantQuota, error) {
 	out := []client.GrantQuota{}
-	day := date.Of(s.Now())
+	day := s.today()
 	for _, x := range q.Grants {
 		to, err := readPerson(v, string(x.Grant.Beneficiary))
 		if err != nil {

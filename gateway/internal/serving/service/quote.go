@@ -14,6 +14,7 @@ import (
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 // Quote says what a payment would hold now, without any effect.
@@ -42,10 +43,7 @@ func (s *Service) Quote(ctx context.Context, platform string, o payment.Order) (
 	for _, x := range ticket.GetOffers() {
 		p.Candidates = append(p.Candidates, payment.Candidate{GrantID: x.GetGrantId(), Region: x.GetRegion()})
 	}
-	var order []string
-	for _, x := range s.ledgerOffers(ticket) {
-		order = append(order, x.GrantID)
-	}
+	order := lists.Map(s.ledgerOffers(ticket), func(x ledger.Offer) string { return x.GrantID })
 	causes, err := s.simulateHolds(ctx, &p, &o)
 	if err != nil {
 		return client.Payment{}, err

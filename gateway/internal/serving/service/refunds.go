@@ -10,6 +10,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 // refundWait is how long CreateRefund waits for the refund to finish. It equals the default wait of a confirmation.
@@ -52,7 +53,7 @@ func (s *Service) CreateRefund(
 
 // readRefund returns the newest state of a refund. It returns not_found instead of a nil record.
 func (s *Service) readRefund(ctx context.Context, id string) (*ledger.RefundRecord, error) {
-	return orNotFound(read(ctx, s, func(v ledger.View) (*ledger.RefundRecord, error) { return v.Refund(id) }))
+	return orNotFound(readByID(ctx, s, ledger.View.Refund, id))
 }
 
 // Refund returns the newest state of a refund as the API shows it, or not_found. It does not check the caller's rights.
@@ -73,11 +74,7 @@ func (s *Service) Refunds(ctx context.Context, paymentID string) ([]client.Refun
 		}
 		return v.RefundsOf(p)
 	})
-	out := make([]client.Refund, 0, len(list))
-	for _, r := range list {
-		out = append(out, clientRefund(r))
-	}
-	return out, err
+	return lists.Map(list, clientRefund), err
 }
 
 func clientRefund(r *ledger.RefundRecord) client.Refund {

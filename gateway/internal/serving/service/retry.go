@@ -36,7 +36,7 @@ func (s *Service) isLostRequest(ctx context.Context, key ledger.Request, id stri
 func (s *Service) retryCommand(key ledger.Request, id string, o *payment.Order) (*ledger.CreatePayment, error) {
 	c := newPaymentCommand(key, id, o)
 	var err error
-	if s.Ledger.InForce().Format >= ledger.FormatWallet {
+	if s.hasFormat(ledger.FormatWallet) {
 		c.InsuredYear = o.InsuredYear
 	}
 	c.Beneficiary, err = s.Vault.Person(o.Beneficiary, s.Vault.NewPersonNumber())

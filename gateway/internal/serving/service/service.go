@@ -83,6 +83,13 @@ func (s *Service) newRefusal(code code.Code) *api.Error {
 	return &api.Error{Code: code, Origin: string(s.Self), Outcome: client.OutcomeNone}
 }
 
+// newExplainedRefusal is newRefusal with a detail in both languages.
+func (s *Service) newExplainedRefusal(code code.Code, detail, detailZH string) *api.Error {
+	e := s.newRefusal(code)
+	e.Detail, e.DetailZH = detail, detailZH
+	return e
+}
+
 // outcomeError makes an error of the Outcome with which the log refused a command.
 func (s *Service) outcomeError(o state.Outcome) error {
 	e := s.newRefusal(o.Code)
@@ -106,7 +113,7 @@ func (s *Service) queryError(err error, region federation.Region) error {
 	}
 	if errors.Is(err, exchange.ErrUnreachable) {
 		e := s.newRefusal(code.RegionUnreachable)
-		e.Region, e.Origin = string(region), string(s.Self)
+		e.Region = string(region)
 		return e
 	}
 	e := s.newRefusal(code.CoreUnavailable)
@@ -120,11 +127,10 @@ func (s *Service) checkOwnKeys() error {
 	if id == "" {
 		return nil
 	}
-	e := s.newRefusal(code.RegionUnreachable)
-	e.Detail = "This region's key " + id + " has expired or was revoked. Requests that involve other regions fail " +
-		"until the directory lists a new key."
-	e.DetailZH = "本统筹区的密钥 " + id + " 已过期或被吊销，成员目录列入新密钥前无法办理跨区业务。"
-	return e
+	return s.newExplainedRefusal(code.RegionUnreachable,
+		"This region's key "+id+" has expired or was revoked. Requests that involve other regions fail "+
+			"until the directory lists a new key.",
+		"本统筹区的密钥 "+id+" 已过期或被吊销，成员目录列入新密钥前无法办理跨区业务。")
 }
 
 // propose puts a command into the log.
@@ -147,6 +153,11 @@ func (s *Service) readState(ctx context.Context, see func(v ledger.View) error) 
 // read returns what find finds in the replicated state as the leader has it.
 func read[T any](ctx context.Context, s *Service, find func(v ledger.View) (T, error)) (T, error) {
 	return leader.ReadState(ctx, s.Log, s.Ledger, find)
+}
+
+// readByID is read for what a method of the view finds under an ID.
+func readByID[T any](ctx context.Context, s *Service, find func(ledger.View, string) (T, error), id string) (T, error) {
+	return read(ctx, s, func(v ledger.View) (T, error) { return find(v, id) })
 }
 
 // orNotFound is a record that was found; without one the error is not_found.
@@ -191,6 +202,12 @@ func (s *Service) Member(region string) bool {
 	return ok
 }
 
+// today is the present day in Beijing.
+func (s *Service) today() date.Date { return date.Of(s.Now()) }
+
+// hasFormat reports whether the region has reached a data format.
+func (s *Service) hasFormat(format int) bool { return s.Ledger.InForce().Format >= format }
+
 // Ready returns the reasons why this node is not ready, and warnings for its operators. An expired directory is only a
 // warning, since captures, releases and refunds go on.
 func (s *Service) Ready() ([]string, []string) {
@@ -199,7 +216,7 @@ func (s *Service) Ready() ([]string, []string) {
 		reasons = append(reasons, "no leader")
 	}
 	in := s.Ledger.InForce()
-	if _, err := in.Rules.At(date.Of(s.Now())); err != nil {
+	if _, err := in.Rules.At(s.today()); err != nil {
 		reasons = append(reasons, "no rules in force")
 	}
 	if in.Directory == nil {
@@ -226,7 +243,7 @@ func maskPerson(p person.Person) client.MaskedPerson {
 
 // currentRules are those in force today.
 func (s *Service) currentRules() (*policy.Rules, error) {
-	r, err := s.Ledger.InForce().Rules.At(date.Of(s.Now()))
+	r, err := s.Ledger.InForce().Rules.At(s.today())
 	if err != nil {
 		return nil, fmt.Errorf("%w: no rules in force yet", consensus.ErrNoLeader)
 	}

@@ -24,7 +24,7 @@ import (
 
 // checkFeedFormat rejects the features of this file, the optional notices and the feed until all nodes have them.
 func (s *Service) checkFeedFormat(field string) error {
-	if s.Ledger.InForce().Format >= ledger.FormatWallet {
+	if s.hasFormat(ledger.FormatWallet) {
 		return nil
 	}
 	return code.RefuseWith(code.NotSupported, field,

@@ -21,6 +21,7 @@ import (
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/exchange"
+	"gongji/gateway/internal/support/lists"
 )
 
 // Bounds of a beneficiary's statement: regions asked at the same time, and pages read from one region for one page.
@@ -180,9 +181,7 @@ func (s *Service) beneficiaryStatement(
 		all = all[:q.Limit]
 		out.NextCursor = all[q.Limit-1].GetKey()
 	}
-	for _, e := range all {
-		out.Entries = append(out.Entries, clientEntry(e))
-	}
+	out.Entries = lists.Map(all, clientEntry)
 	return out, nil
 }
 

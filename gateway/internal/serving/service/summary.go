@@ -15,7 +15,6 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
@@ -108,7 +107,7 @@ func (s *Service) knownGrants(ctx context.Context, who person.Person) ([]client.
 	if err != nil || no == "" {
 		return nil, err
 	}
-	day := date.Of(s.Now())
+	day := s.today()
 	return read(ctx, s, func(v ledger.View) ([]client.GrantSummary, error) {
 		index, err := v.CurrentGrants(no, day)
 		if err != nil {

@@ -13,11 +13,12 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 // checkWalletFormat rejects a feature that nodes of the previous release would not understand.
 func (s *Service) checkWalletFormat(field string) error {
-	if s.Ledger.InForce().Format >= ledger.FormatWallet {
+	if s.hasFormat(ledger.FormatWallet) {
 		return nil
 	}
 	e := s.newRefusal(code.NotSupported)
@@ -137,9 +138,7 @@ func (s *Service) TopUps(ctx context.Context, grantID string) (client.TopUpList,
 			return out, err
 		}
 		list, err := v.TopUps(g)
-		for _, t := range list {
-			out.TopUps = append(out.TopUps, clientTopUp(t))
-		}
+		out.TopUps = lists.Map(list, clientTopUp)
 		return out, err
 	})
 }

@@ -8,9 +8,8 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"gongji/federation"
 	"gongji/gateway/client"
@@ -23,6 +22,7 @@ import (
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/serving/exchange"
 	"gongji/gateway/internal/serving/search"
+	"gongji/gateway/internal/support/lists"
 )
 
 // traceEventsMax bounds what is taken of one peer's answer.
@@ -82,8 +82,7 @@ func (s *Service) otherRegions(v ledger.View, id string, anywhere bool) ([]strin
 			all = append(all, h.Origin)
 		}
 	}
-	slices.Sort(all)
-	return slices.DeleteFunc(slices.Compact(all), func(r string) bool { return r == string(s.Self) }), nil
+	return slices.DeleteFunc(lists.Distinct(all), func(r string) bool { return r == string(s.Self) }), nil
 }
 
 // traceRegions merges what this region and the others recorded of a payment.
@@ -111,25 +110,20 @@ func (s *Service) traceRegions(ctx context.Context, id string, anywhere bool) (c
 	}
 	out.Events = appendEvents(out.Events, string(s.Self), own)
 	answers := make([]*wirepb.TraceAnswer, len(regions))
-	var g errgroup.Group
+	var wg sync.WaitGroup
 	for i, r := range regions {
-		g.Go(func() error {
+		wg.Go(func() {
 			ask := &wirepb.Body{Kind: &wirepb.Body_TraceAsk{TraceAsk: &wirepb.TraceAsk{PaymentId: id}}}
 			got, err := s.Exchange.Ask(ctx, federation.Region(r), ask, person.Person{})
 			if err == nil {
 				answers[i] = got.Body.GetTraceAnswer()
 			}
-			return nil
 		})
 	}
-	_ = g.Wait() // a missing answer is nil and handled below
+	wg.Wait()
 	for i, r := range regions {
-		if answers[i] == nil {
+		if answers[i] == nil || answers[i].GetMore() { // It has not responded, or has more than it could tell.
 			out.Missing = append(out.Missing, r)
-			continue
-		}
-		if answers[i].GetMore() {
-			out.Missing = append(out.Missing, r) // it has more than it could tell
 		}
 		events := answers[i].GetEvents()
 		out.Events = appendEvents(out.Events, r, events[:min(len(events), traceEventsMax)])
@@ -149,8 +143,7 @@ func appendEvents(out []client.TraceEvent, region string, events []*wirepb.Trace
 			FromState: e.GetFromState(), ToState: e.GetToState(), MessageID: e.GetMessageId(), SignedBy: e.GetSignedBy(),
 		}
 		if e.GetVerified() != exchange.TraceUnsigned {
-			good := e.GetVerified() == exchange.TraceGood
-			c.Verified = &good
+			c.Verified = new(e.GetVerified() == exchange.TraceGood)
 		}
 		out = append(out, c)
 	}
