@@ -186,6 +186,11 @@ func (a *Archivist) Run(ctx context.Context) error {
 func (a *Archivist) Update(ctx context.Context) error {
 	a.updating.Lock()
 	defer a.updating.Unlock()
+	return a.inFolder(func(root *os.Root) error { return a.updateFolder(ctx, root) })
+}
+
+// inFolder opens the folder of the files for some work, and creates it if it is missing.
+func (a *Archivist) inFolder(work func(*os.Root) error) error {
 	if err := os.MkdirAll(a.Dir, folderMode); err != nil {
 		return fmt.Errorf("archive: %w", err)
 	}
@@ -193,7 +198,7 @@ func (a *Archivist) Update(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("archive: %w", err)
 	}
-	return errors.Join(a.updateFolder(ctx, root), root.Close())
+	return errors.Join(work(root), root.Close())
 }
 
 func (a *Archivist) updateFolder(ctx context.Context, root *os.Root) error {

@@ -24,7 +24,7 @@ var errName = errors.New("archive: invalid archive name")
 // parseName returns the number in the name of one of this folder's files. Seals and indexes are none: each node makes
 // its own.
 func (a *Archivist) parseName(name string) (uint64, bool) {
-	if _, ok := a.series.(*paymentSeries); ok {
+	if a.kind() == KindPayments {
 		return parsePaymentsName(name)
 	}
 	form, nameOf := "%d", EvidenceName
@@ -37,8 +37,7 @@ func (a *Archivist) parseName(name string) (uint64, bool) {
 }
 
 func (a *Archivist) keepsAudit() bool {
-	_, is := a.series.(*auditSeries)
-	return is
+	return a.kind() == KindAudit
 }
 
 // ListFiles returns the sorted names of the files on this node's disk.
@@ -76,19 +75,12 @@ func (a *Archivist) TakeFile(name string, write func(out io.Writer) error) error
 	}
 	a.taking.Lock()
 	defer a.taking.Unlock()
-	if err := os.MkdirAll(a.Dir, folderMode); err != nil {
-		return fmt.Errorf("archive: %w", err)
-	}
-	root, err := os.OpenRoot(a.Dir)
-	if err != nil {
-		return fmt.Errorf("archive: %w", err)
-	}
-	return errors.Join(a.storeCopy(root, name, write), root.Close())
+	return a.inFolder(func(root *os.Root) error { return a.storeCopy(root, name, write) })
 }
 
 func (a *Archivist) storeCopy(root *os.Root, name string, write func(out io.Writer) error) error {
 	mode := fs.FileMode(evidenceMode)
-	if _, ok := a.series.(*evidenceSeries); !ok {
+	if a.kind() != KindEvidence {
 		mode = 0o600
 	}
 	if err := writeFile(root, copyName, mode, write); err != nil {
@@ -116,9 +108,7 @@ func (a *Archivist) checkCopy(name string, in io.Reader) error {
 	if s, ok := a.series.(*paymentSeries); ok {
 		return s.checkCopy(number, in)
 	}
-	sealed, err := leader.ReadOwnState(a.Log, a.Ledger, func(v ledger.View) (*ledger.ArchiveRecord, error) {
-		return v.Archive(number)
-	})
+	sealed, err := leader.FindInOwnState(a.Log, a.Ledger, ledger.View.Archive, number)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -162,10 +161,7 @@ func (o *DeletionOrder) Save(dir string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(writeFile(root, DeletionName, evidenceMode, func(out io.Writer) error {
-		_, failed := out.Write(o.Encode())
-		return failed
-	}), root.Close())
+	return errors.Join(writeBytes(root, DeletionName, o.Encode()), root.Close())
 }
 
 // numberedPattern matches an archive, the files beside it, and its unfinished or damaged copies.

@@ -19,7 +19,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
@@ -86,9 +85,7 @@ func (s *evidenceSeries) closeNext(ctx context.Context, root *os.Root) error {
 // dropOldSalts deletes the salts of archives that are older than Keep.
 func (s *evidenceSeries) dropOldSalts(ctx context.Context) error {
 	for range dropsAtOnce {
-		a, err := leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (*ledger.ArchiveRecord, error) {
-			return v.OldestSalts(s.saltsFrom)
-		})
+		a, err := leader.FindInOwnState(s.Log, s.Ledger, ledger.View.OldestSalts, s.saltsFrom)
 		if err != nil || a == nil {
 			return err
 		}
@@ -150,16 +147,14 @@ func (s *evidenceSeries) seal(ctx context.Context, out io.Writer, a *ledger.Arch
 // writeLines writes an archive from the state, and returns the number of its records and its digest.
 func (s *evidenceSeries) writeLines(
 	ctx context.Context, out io.Writer, a *ledger.ArchiveRecord,
-) (uint64, [federation.HashSize]byte, error) {
+) (uint64, hashSum, error) {
 	previous := new(ledger.ArchiveRecord)
 	var err error
 	if a.No > 1 {
-		previous, err = leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (*ledger.ArchiveRecord, error) {
-			return v.Archive(a.No - 1)
-		})
+		previous, err = leader.FindInOwnState(s.Log, s.Ledger, ledger.View.Archive, a.No-1)
 	}
 	if err != nil {
-		return 0, [federation.HashSize]byte{}, err
+		return 0, hashSum{}, err
 	}
 	w, err := newEvidenceWriter(newContentWriter(out, s.isCompressing()), s.Sealer.Hash, s.Region, a.No, previous.Digest)
 	var cursor ledger.ArchiveCursor
@@ -171,7 +166,7 @@ func (s *evidenceSeries) writeLines(
 		}
 	}
 	if err != nil {
-		return 0, [federation.HashSize]byte{}, err
+		return 0, hashSum{}, err
 	}
 	s.fresh = w
 	return w.writeEnd()

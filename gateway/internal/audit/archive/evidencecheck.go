@@ -83,9 +83,7 @@ func (w *evidenceWatch) hasNewGap(names []string) bool {
 // or suspect archive, so that the index is rebuilt.
 func (w *evidenceWatch) examineFile(root *os.Root, name string, suspect bool) (bool, error) {
 	no, _ := w.parseName(name)
-	a, err := leader.ReadOwnState(w.Log, w.Ledger, func(v ledger.View) (*ledger.ArchiveRecord, error) {
-		return v.Archive(no)
-	})
+	a, err := leader.FindInOwnState(w.Log, w.Ledger, ledger.View.Archive, no)
 	if err != nil || a == nil || a.No != no || !a.IsSealed() {
 		return true, err
 	}

@@ -33,6 +33,11 @@ const lineDigits = 2 * federation.HashSize
 // ErrArchive: an archive is not good. The text names the file and the line.
 var ErrArchive = errors.New("evidence: invalid archive")
 
+// invalidf returns an ErrArchive with its reason.
+func invalidf(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", ErrArchive, fmt.Sprintf(format, args...))
+}
+
 var errLine = errors.New("was modified or corrupted")
 
 // Names of the files in a folder of archives.
@@ -106,7 +111,7 @@ type messageLine struct {
 type evidenceWriter struct {
 	out     *contentWriter
 	hash    federation.Hash
-	last    [federation.HashSize]byte
+	last    hashSum
 	entries uint64
 	index   indexBuilder
 	line    bytes.Buffer
@@ -114,7 +119,7 @@ type evidenceWriter struct {
 
 // newEvidenceWriter begins archive no of a region behind the one with the digest previous, zero for the first.
 func newEvidenceWriter(
-	out *contentWriter, h federation.Hash, region federation.Region, no uint64, previous [federation.HashSize]byte,
+	out *contentWriter, h federation.Hash, region federation.Region, no uint64, previous hashSum,
 ) (*evidenceWriter, error) {
 	w := &evidenceWriter{out: out, hash: h, index: indexBuilder{h: h}}
 	return w, w.writeLine(&evidenceLine{
@@ -166,15 +171,15 @@ func (w *evidenceWriter) addItem(a *ledger.ArchiveItem) error {
 	return w.writeLine(l)
 }
 
-func nonZero(d *[federation.HashSize]byte) []byte {
-	if *d == [federation.HashSize]byte{} {
+func nonZero(d *hashSum) []byte {
+	if *d == (hashSum{}) {
 		return nil
 	}
 	return d[:]
 }
 
 // writeEnd writes the last line. It returns how many records the file has, and its digest.
-func (w *evidenceWriter) writeEnd() (uint64, [federation.HashSize]byte, error) {
+func (w *evidenceWriter) writeEnd() (uint64, hashSum, error) {
 	err := w.writeLine(&evidenceLine{Kind: lineEnd, Entries: w.entries})
 	return w.entries, w.last, errors.Join(err, w.out.endMember())
 }
@@ -201,7 +206,7 @@ func scanLines(in io.Reader, visit func(n uint64, raw []byte) error) error {
 
 // addLine is the digest of the file up to a line, behind that of the line before. Error: errLine if the line has other
 // digits.
-func addLine(h federation.Hash, last [federation.HashSize]byte, raw []byte) ([federation.HashSize]byte, error) {
+func addLine(h federation.Hash, last hashSum, raw []byte) (hashSum, error) {
 	if len(raw) <= lineDigits {
 		return last, errLine
 	}
@@ -213,8 +218,8 @@ func addLine(h federation.Hash, last [federation.HashSize]byte, raw []byte) ([fe
 }
 
 // fileDigest is the digest of a file, by its bytes alone: the caller compares it with the sealed one.
-func fileDigest(in io.Reader, h federation.Hash) ([federation.HashSize]byte, error) {
-	var last [federation.HashSize]byte
+func fileDigest(in io.Reader, h federation.Hash) (hashSum, error) {
+	var last hashSum
 	err := scanLines(in, func(_ uint64, raw []byte) error {
 		var err error
 		last, err = addLine(h, last, raw)
@@ -226,14 +231,14 @@ func fileDigest(in io.Reader, h federation.Hash) ([federation.HashSize]byte, err
 // readLines visits the lines of one file, whose digits are checked, and returns the digest and the number of records.
 func readLines(
 	in io.Reader, h federation.Hash, visit func(*evidenceLine) error,
-) ([federation.HashSize]byte, uint64, error) {
-	var last [federation.HashSize]byte
+) (hashSum, uint64, error) {
+	var last hashSum
 	var lines, entries uint64
 	ended := false
 	err := scanLines(in, func(n uint64, raw []byte) error {
 		lines = n
 		if ended {
-			return fmt.Errorf("%w: line %d comes after the end line", ErrArchive, n)
+			return invalidf("line %d comes after the end line", n)
 		}
 		l, err := parseLine(raw)
 		if err == nil {
@@ -243,10 +248,10 @@ func readLines(
 		case err != nil:
 			return fmt.Errorf("%w: line %d %w", ErrArchive, n, err)
 		case (n == 1) != (l.Kind == lineHead):
-			return fmt.Errorf("%w: line %d is out of order", ErrArchive, n)
+			return invalidf("line %d is out of order", n)
 		case l.Kind == lineEnd:
 			if ended = true; l.Entries != entries {
-				return fmt.Errorf("%w: the end line counts %d records, but the file has %d", ErrArchive, l.Entries, entries)
+				return invalidf("the end line counts %d records, but the file has %d", l.Entries, entries)
 			}
 			return nil
 		case l.Kind != lineHead:
@@ -258,7 +263,7 @@ func readLines(
 		return nil
 	})
 	if err == nil && !ended {
-		err = fmt.Errorf("%w: the file is truncated after line %d", ErrArchive, lines)
+		err = invalidf("the file is truncated after line %d", lines)
 	}
 	return last, entries, err
 }
@@ -280,8 +285,8 @@ func (l *evidenceLine) timestamp() time.Time {
 }
 
 // digestFrom reads a digest; an empty one is zero.
-func digestFrom(b []byte) ([federation.HashSize]byte, bool) {
-	var out [federation.HashSize]byte
+func digestFrom(b []byte) (hashSum, bool) {
+	var out hashSum
 	return out, len(b) == 0 || len(b) == len(out) && copy(out[:], b) == len(out)
 }
 
@@ -290,10 +295,10 @@ func (l *evidenceLine) sentMessage() (*ledger.OutMessage, error) {
 	chain, good := digestFrom(l.Chain)
 	persons, known := digestFrom(l.Persons)
 	if !good || !known {
-		return nil, fmt.Errorf("%w: message %d to %s is malformed", ErrArchive, l.Number, l.Peer)
+		return nil, invalidf("message %d to %s is malformed", l.Number, l.Peer)
 	}
 	m := &ledger.OutMessage{Chain: chain, Body: l.Body, At: l.timestamp()}
-	if persons != [federation.HashSize]byte{} {
+	if persons != (hashSum{}) {
 		m.Persons = &ledger.PersonBundle{Digest: persons}
 	}
 	return m, nil
@@ -308,7 +313,7 @@ func (l *evidenceLine) receivedParcel() (*ledger.Evidence, error) {
 		chain, good := digestFrom(m.Chain)
 		persons, known := digestFrom(m.Persons)
 		if !good || !known || len(m.Salt) != federation.SaltSize {
-			return nil, fmt.Errorf("%w: message %d from %s is malformed", ErrArchive, m.Number, l.Peer)
+			return nil, invalidf("message %d from %s is malformed", m.Number, l.Peer)
 		}
 		e.Parcel.Messages = append(e.Parcel.Messages, ledger.InMessage{
 			Number: m.Number, Chain: chain, Salt: [federation.SaltSize]byte(m.Salt), Body: m.Body, PersonsDigest: persons,
@@ -337,7 +342,7 @@ type Seal struct {
 }
 
 // sealMessage is what the leader signs.
-func sealMessage(region federation.Region, no, entries uint64, digest [federation.HashSize]byte, at time.Time) []byte {
+func sealMessage(region federation.Region, no, entries uint64, digest hashSum, at time.Time) []byte {
 	b := append([]byte(evidenceFormat+"\x00"), region...)
 	b = binary.BigEndian.AppendUint64(b, no)
 	b = binary.BigEndian.AppendUint64(b, entries)

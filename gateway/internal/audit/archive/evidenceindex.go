@@ -67,7 +67,7 @@ func makeIndex(in *io.SectionReader, h federation.Hash, no uint64) ([]byte, erro
 	err := scanPositions(in, func(position uint64, raw []byte) error {
 		var l evidenceLine
 		if len(raw) <= lineDigits || json.Unmarshal(raw[lineDigits+1:], &l) != nil {
-			return fmt.Errorf("%w: a line is corrupted", ErrArchive)
+			return invalidf("a line is corrupted")
 		}
 		began, ended = began || l.Kind == lineHead && l.No == no, l.Kind == lineEnd
 		x.addLine(&l, position)
@@ -209,7 +209,7 @@ func (x *index) readAt(offset, size int) []byte {
 func (x *index) readRecord(offset, size int) []byte {
 	b := x.readAt(offset, size+x.checksum)
 	if x.err == nil && x.checksum > 0 && binary.BigEndian.Uint16(b[size:]) != recordChecksum(offset, b[:size]) {
-		x.fail(fmt.Errorf("%w: %s has a wrong checksum", ErrArchive, indexName(x.no)))
+		x.fail(invalidf("%s has a wrong checksum", indexName(x.no)))
 	}
 	return b[:size]
 }

@@ -275,7 +275,7 @@ func (r *Reader) Messages(subject string, peer federation.Region) ([]ledger.Mess
 		if slices.ContainsFunc(said, func(x ledger.MessageEvidence) bool { return x.MessagePlace == s.MessagePlace }) {
 			return nil
 		}
-		if s.Evidence != nil && s.Evidence.Parcel.Messages[s.Index].PersonsDigest != [federation.HashSize]byte{} {
+		if s.Evidence != nil && s.Evidence.Parcel.Messages[s.Index].PersonsDigest != (hashSum{}) {
 			s.Evidence.Parcel.Messages[s.Index].PersonsSalt = r.PersonsSalt(f.no, s.MessagePlace)
 		}
 		said = append(said, *s)
@@ -303,8 +303,7 @@ func (l *evidenceLine) messageEvidence(number uint64) (*ledger.MessageEvidence, 
 		}
 		s.Index = slices.IndexFunc(s.Evidence.Parcel.Messages, func(x ledger.InMessage) bool { return x.Number == number })
 		if s.Index < 0 {
-			return nil, fmt.Errorf("%w: message %d from %s is not at the position that the index gives",
-				ErrArchive, number, l.Peer)
+			return nil, invalidf("message %d from %s is not at the position that the index gives", number, l.Peer)
 		}
 		return s, nil
 	}

@@ -48,17 +48,17 @@ type evidenceCheck struct {
 	*EvidenceVerifier
 
 	out    EvidenceReport
-	last   [federation.HashSize]byte
-	links  map[string]linkPoint                 // of received messages
-	sent   map[string]linkPoint                 // of sent ones
-	chains map[string][federation.HashSize]byte // chains of the sent messages of this file, by link and number
-	doubts map[string]bool                      // keys that stand in out.Doubts
+	last   hashSum
+	links  map[string]linkPoint // of received messages
+	sent   map[string]linkPoint // of sent ones
+	chains map[string]hashSum   // chains of the sent messages of this file, by link and number
+	doubts map[string]bool      // keys that stand in out.Doubts
 }
 
 // linkPoint is how far a link was followed.
 type linkPoint struct {
 	number uint64
-	chain  [federation.HashSize]byte
+	chain  hashSum
 }
 
 // Verify checks every file of the folder in order: digests, links between files, seals, and with directories every
@@ -74,7 +74,7 @@ func (v *EvidenceVerifier) Verify(root *os.Root) (*EvidenceReport, error) {
 	x.out.Extra = extra
 	for i, no := range numbers {
 		if i > 0 && no != numbers[i-1]+1 {
-			return nil, fmt.Errorf("%w: %s is missing", ErrArchive, EvidenceName(numbers[i-1]+1))
+			return nil, invalidf("%s is missing", EvidenceName(numbers[i-1]+1))
 		}
 		if err := x.checkFile(root, no, i == 0); err != nil {
 			return nil, fmt.Errorf("%s: %w", EvidenceName(no), err)
@@ -82,7 +82,7 @@ func (v *EvidenceVerifier) Verify(root *os.Root) (*EvidenceReport, error) {
 		newest := i == len(numbers)-1
 		if !slices.Contains(sealed, no) {
 			if !newest {
-				return nil, fmt.Errorf("%w: %s is missing", ErrArchive, SealName(no))
+				return nil, invalidf("%s is missing", SealName(no))
 			}
 			x.out.Unsealed = true
 			continue
@@ -93,14 +93,13 @@ func (v *EvidenceVerifier) Verify(root *os.Root) (*EvidenceReport, error) {
 	}
 	for _, no := range sealed {
 		if !slices.Contains(numbers, no) {
-			return nil, fmt.Errorf("%w: %s is missing, but its seal file exists", ErrArchive, EvidenceName(no))
+			return nil, invalidf("%s is missing, but its seal file exists", EvidenceName(no))
 		}
 	}
 	x.out.First, x.out.Last, x.out.Digest = numbers[0], numbers[len(numbers)-1], hex.EncodeToString(x.last[:])
 	if c := v.Checkpoint; c != nil && c.No > x.out.Last {
-		return nil, fmt.Errorf("%w: the folder ends with %s, but the checkpoint is for archive %d: the latest archives "+
-			"are missing",
-			ErrArchive, EvidenceName(x.out.Last), c.No)
+		return nil, invalidf("the folder ends with %s, but the checkpoint is for archive %d: the latest archives "+
+			"are missing", EvidenceName(x.out.Last), c.No)
 	}
 	return &x.out, nil
 }
@@ -125,7 +124,7 @@ func listArchives(root *os.Root) ([]uint64, []uint64, []string, error) {
 		case name == SealName(no):
 			sealed = append(sealed, no)
 		case strings.HasSuffix(name, evidenceSuffix), strings.HasSuffix(name, sealSuffix):
-			return nil, nil, nil, fmt.Errorf("%w: %s is not a valid archive name", ErrArchive, name)
+			return nil, nil, nil, invalidf("%s is not a valid archive name", name)
 		case name != summaryName(no) && !strings.HasSuffix(name, indexSuffix) && !strings.HasSuffix(name, partSuffix):
 			extra = append(extra, name)
 		}
@@ -145,7 +144,7 @@ func (x *evidenceCheck) checkFile(root *os.Root, no uint64, first bool) error {
 	if err != nil {
 		return err
 	}
-	x.chains = map[string][federation.HashSize]byte{}
+	x.chains = map[string]hashSum{}
 	digest, entries, err := readLines(f, x.Sealer.Hash, func(l *evidenceLine) error { return x.checkLine(l, no, first) })
 	err = errors.Join(err, f.Close())
 	if err != nil {
@@ -154,7 +153,7 @@ func (x *evidenceCheck) checkFile(root *os.Root, no uint64, first bool) error {
 	x.last = digest
 	x.out.Records += entries
 	if c := x.Checkpoint; c != nil && c.No == no && c.Digest != hex.EncodeToString(digest[:]) {
-		return fmt.Errorf("%w: the file does not match the checkpoint's digest", ErrArchive)
+		return invalidf("the file does not match the checkpoint's digest")
 	}
 	return nil
 }
@@ -163,11 +162,11 @@ func (x *evidenceCheck) checkLine(l *evidenceLine, no uint64, first bool) error 
 	switch l.Kind {
 	case lineHead:
 		if l.Format != evidenceFormat || l.No != no || (!first && l.Region != x.out.Region) {
-			return fmt.Errorf("%w: the header unexpectedly identifies it as archive %d of region %s, format %s",
-				ErrArchive, l.No, l.Region, l.Format)
+			return invalidf("the header unexpectedly identifies it as archive %d of region %s, format %s",
+				l.No, l.Region, l.Format)
 		}
 		if !first && l.Previous != hex.EncodeToString(x.last[:]) {
-			return fmt.Errorf("%w: the file does not continue the hash chain of the previous file", ErrArchive)
+			return invalidf("the file does not continue the hash chain of the previous file")
 		}
 		if x.out.Region = l.Region; first {
 			x.out.Previous = l.Previous
@@ -182,16 +181,16 @@ func (x *evidenceCheck) checkLine(l *evidenceLine, no uint64, first bool) error 
 	case lineRequest:
 		return x.checkRequest(l)
 	}
-	return fmt.Errorf("%w: unknown line kind %q", ErrArchive, l.Kind)
+	return invalidf("unknown line kind %q", l.Kind)
 }
 
 // checkChain checks a message's chain against the message before it on the link, if that is known.
 func (x *evidenceCheck) checkChain(
-	links map[string]linkPoint, link string, number uint64, chain, content [federation.HashSize]byte,
+	links map[string]linkPoint, link string, number uint64, chain, content hashSum,
 ) error {
 	if before, ok := links[link]; ok && before.number+1 == number || number == 1 {
 		if federation.Chain(x.Sealer.Hash, before.chain, number, content) != chain {
-			return fmt.Errorf("%w: message %d of %s does not match the hash chain", ErrArchive, number, link)
+			return invalidf("message %d of %s does not match the hash chain", number, link)
 		}
 	}
 	links[link] = linkPoint{number, chain}
@@ -202,7 +201,7 @@ func linkName(l *evidenceLine) string { return fmt.Sprintf("%s, epoch %d", l.Pee
 
 func (x *evidenceCheck) checkReceived(l *evidenceLine) error {
 	if len(l.Leaves)%federation.HashSize != 0 || len(l.Messages) == 0 {
-		return fmt.Errorf("%w: a parcel has no Merkle leaves", ErrArchive)
+		return invalidf("a parcel has no Merkle leaves")
 	}
 	h, err := x.checkHeader(l)
 	if err != nil {
@@ -214,12 +213,12 @@ func (x *evidenceCheck) checkReceived(l *evidenceLine) error {
 	}
 	leaves := evidence.Leaves(&e.Parcel)
 	if federation.Root(x.Sealer.Hash, leaves) != h.Root || int(h.Count) != len(leaves) || h.Epoch != l.Epoch {
-		return fmt.Errorf("%w: the Merkle leaves do not match the signed header", ErrArchive)
+		return invalidf("the Merkle leaves do not match the signed header")
 	}
 	for i := range e.Parcel.Messages {
 		m := &e.Parcel.Messages[i]
 		if !slices.Contains(leaves, evidence.Leaf(x.Sealer.Hash, m)) {
-			return fmt.Errorf("%w: message %d was not signed", ErrArchive, m.Number)
+			return invalidf("message %d was not signed", m.Number)
 		}
 		content := federation.ContentDigest(x.Sealer.Hash, m.Body, m.PersonsDigest)
 		if err := x.checkChain(x.links, linkName(l), m.Number, m.Chain, content); err != nil {
@@ -236,7 +235,7 @@ func (x *evidenceCheck) checkHeader(l *evidenceLine) (federation.Header, error) 
 		return h, fmt.Errorf("%w: %w", ErrArchive, err)
 	}
 	if h.From != l.Peer || string(h.To) != x.out.Region {
-		return h, fmt.Errorf("%w: a header from %s to %s is stored under peer %s", ErrArchive, h.From, h.To, l.Peer)
+		return h, invalidf("a header from %s to %s is stored under peer %s", h.From, h.To, l.Peer)
 	}
 	if x.Directories == nil {
 		return h, nil
@@ -266,7 +265,7 @@ func (x *evidenceCheck) checkSent(l *evidenceLine) error {
 func (x *evidenceCheck) checkRequest(l *evidenceLine) error {
 	before, known := x.links[linkName(l)]
 	if l.Asked == nil || string(l.Peer) != x.out.Region || l.Epoch != 1 || known && l.Number != before.number+1 {
-		return fmt.Errorf("%w: platform request %d is out of order", ErrArchive, l.Number)
+		return invalidf("platform request %d is out of order", l.Number)
 	}
 	x.links[linkName(l)] = linkPoint{number: l.Number}
 	if err := l.Asked.CheckSignature(x.Sealer); err != nil {
@@ -287,7 +286,7 @@ func (x *evidenceCheck) checkReceipt(l *evidenceLine) error {
 	}
 	chain, ok := x.chains[fmt.Sprint(linkName(l), l.Number)]
 	if ok && !l.Forked && (h.Ack.Epoch != l.Epoch || h.Ack.Number != l.Number || h.Ack.Chain != chain) {
-		return fmt.Errorf("%w: the receipt is for different messages", ErrArchive)
+		return invalidf("the receipt is for different messages")
 	}
 	return nil
 }
@@ -302,7 +301,7 @@ func (x *evidenceCheck) checkSeal(root *os.Root, no uint64) error {
 		return err
 	}
 	if s.No != no || s.Region != x.out.Region || s.Digest != hex.EncodeToString(x.last[:]) {
-		return fmt.Errorf("%w: the seal belongs to another file", ErrArchive)
+		return invalidf("the seal belongs to another file")
 	}
 	x.out.Seals++
 	if x.Directories == nil {
@@ -325,9 +324,9 @@ func (x *evidenceCheck) noteRevokedKey(r federation.Region, key string, signed t
 func CheckSeal(s federation.Sealer, dirs *evidence.Directories, seal *Seal) error {
 	raw, err := hex.DecodeString(seal.Digest)
 	if err != nil || len(raw) != federation.HashSize {
-		return fmt.Errorf("%w: the seal's digest is malformed", ErrArchive)
+		return invalidf("the seal's digest is malformed")
 	}
-	message := sealMessage(federation.Region(seal.Region), seal.No, seal.Entries, digest(raw), seal.Time)
+	message := sealMessage(federation.Region(seal.Region), seal.No, seal.Entries, hashSum(raw), seal.Time)
 	return checkSignature(s, dirs, seal, message)
 }
 
@@ -339,10 +338,10 @@ func checkSignature(s federation.Sealer, dirs *evidence.Directories, seal *Seal,
 	region := federation.Region(seal.Region)
 	key, ok := dir.Key(region, seal.KeyID)
 	if !ok || key.Use != federation.UseSign || key.Revoked || !key.ValidAt(seal.Time) {
-		return fmt.Errorf("%w: the seal is signed with key %q, which was not valid at that time", ErrArchive, seal.KeyID)
+		return invalidf("the seal is signed with key %q, which was not valid at that time", seal.KeyID)
 	}
 	if s.Verify(key.Public, message, seal.Signature) != nil {
-		return fmt.Errorf("%w: the seal's signature is invalid", ErrArchive)
+		return invalidf("the seal's signature is invalid")
 	}
 	return nil
 }

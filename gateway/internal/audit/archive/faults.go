@@ -14,6 +14,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/audit/archive/table"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/support/lists"
 )
 
 // Faults connects the readers of a folder with the Archivist that repairs it. The zero value is ready for use.
@@ -27,8 +28,8 @@ type Faults struct {
 func (d *Faults) ListUnavailable() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Clone(d.unavailable),
-		maps.Keys(d.suspects)))))
+	return lists.Distinct(slices.AppendSeq(slices.Clone(d.unavailable),
+		maps.Keys(d.suspects)))
 }
 
 func (d *Faults) addSuspect(name string) {

@@ -14,6 +14,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 // The kinds of archives. They name the folders below a node's data folder, if the configuration names no others.
@@ -112,7 +113,7 @@ func FindFiles(v ledger.View, later *DeletionOrder, names []string, find Finder)
 // the line at which they break off, or 0.
 func findDroppedLines(last uint64, digest string, names []string, find Finder) uint64 {
 	var passed []string
-	for _, name := range slices.Backward(slices.Compact(slices.Sorted(slices.Values(names)))) {
+	for _, name := range slices.Backward(lists.Distinct(names)) {
 		var first uint64
 		_, err := fmt.Sscanf(name, KindAudit+"/audit-%d.jsonl", &first)
 		if err != nil || first == 0 || first > last || path.Base(name) != auditName(first) {

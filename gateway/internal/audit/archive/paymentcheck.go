@@ -17,6 +17,7 @@ import (
 	"gongji/gateway/internal/audit/archive/table"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 const (
@@ -55,7 +56,7 @@ func (s *paymentSeries) checkFolder(ctx context.Context, root *os.Root, changed 
 		}
 	}
 	unindexed, err := s.updateIndexes(ctx, root, c, present)
-	unavailable = slices.Compact(slices.Sorted(slices.Values(append(unavailable, unindexed...))))
+	unavailable = lists.Distinct(append(unavailable, unindexed...))
 	s.folder.faults.recordCheck(suspects, unavailable)
 	s.requestCopies(ctx, now, unavailable)
 	if err == nil {

@@ -27,7 +27,8 @@ const (
 	rowRoot        = 'r'
 )
 
-type digest = [federation.HashSize]byte
+// hashSum is a digest of the federation's hash function.
+type hashSum = [federation.HashSize]byte
 
 // PaymentsName is the name of a payment archive's file.
 func PaymentsName(no uint64) string { return fmt.Sprintf("payments-%08d.gpa", no) }
@@ -111,8 +112,8 @@ func (f *paymentFile) readPage(page int) (*ledger.BundlePage, error) {
 }
 
 // readRoots returns the roots of the pages, after checking them against the seal.
-func (f *paymentFile) readRoots(h federation.Hash) ([]digest, error) {
-	var roots []digest
+func (f *paymentFile) readRoots(h federation.Hash) ([]hashSum, error) {
+	var roots []hashSum
 	for r, err := range f.Scan([]byte{rowRoot}, nil) {
 		if err != nil {
 			return nil, err
@@ -120,7 +121,7 @@ func (f *paymentFile) readRoots(h federation.Hash) ([]digest, error) {
 		if len(r.Value) != federation.HashSize || !bytes.Equal(r.Key, pageKey(rowRoot, len(roots))) {
 			return nil, table.ErrCorrupted
 		}
-		roots = append(roots, digest(r.Value))
+		roots = append(roots, hashSum(r.Value))
 	}
 	if root := federation.Root(h, roots); len(roots) != f.seal.Pages || hex.EncodeToString(root[:]) != f.seal.Digest {
 		return nil, table.ErrCorrupted

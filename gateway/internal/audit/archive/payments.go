@@ -99,9 +99,7 @@ func (s *paymentSeries) closeNext(ctx context.Context, _ *os.Root) error {
 }
 
 func (s *paymentSeries) readArchive(no uint64) (*ledger.PaymentArchive, error) {
-	return leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (*ledger.PaymentArchive, error) {
-		return v.PaymentArchive(no)
-	})
+	return leader.FindInOwnState(s.Log, s.Ledger, ledger.View.PaymentArchive, no)
 }
 
 func (s *paymentSeries) visitFiles(v ledger.View, behind uint64, visit func(*file) bool) error {
@@ -116,7 +114,7 @@ func (s *paymentSeries) visitFiles(v ledger.View, behind uint64, visit func(*fil
 
 // writePages writes the file of an archive. It reads each page from a view of its own, because pages never change.
 func (s *paymentSeries) writePages(ctx context.Context, out io.Writer, a *ledger.PaymentArchive) error {
-	w, roots := table.NewWriter(out), make([]digest, a.Pages)
+	w, roots := table.NewWriter(out), make([]hashSum, a.Pages)
 	var data []byte
 	job := leader.BeginJob(s.Log, "archiving of payments", "支付归档")
 	defer job.End()

@@ -11,7 +11,6 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"slices"
 	"strings"
 
 	"gongji/federation"
@@ -60,8 +59,7 @@ func HasPayments(root *os.Root) bool {
 // Directories, it also checks the signatures. The report counts bundles as records. Error: ErrArchive.
 func (v *EvidenceVerifier) VerifyPayments(root *os.Root) (*EvidenceReport, error) {
 	if v.Checkpoint != nil {
-		return nil, fmt.Errorf("%w: the checkpoint is the seal of an evidence archive, but the folder has payment archives",
-			ErrArchive)
+		return nil, invalidf("the checkpoint is the seal of an evidence archive, but the folder has payment archives")
 	}
 	entries, err := fs.ReadDir(root.FS(), ".")
 	if err != nil {
@@ -72,13 +70,11 @@ func (v *EvidenceVerifier) VerifyPayments(root *os.Root) (*EvidenceReport, error
 		name := e.Name()
 		no, ok := parsePaymentsName(name)
 		switch {
-		case !ok && !slices.ContainsFunc([]string{monthIndexSuffix, partSuffix}, func(s string) bool {
-			return strings.HasSuffix(name, s)
-		}):
+		case !ok && !strings.HasSuffix(name, monthIndexSuffix) && !strings.HasSuffix(name, partSuffix):
 			out.Extra = append(out.Extra, name)
 		case !ok:
 		case out.Last > 0 && no != out.Last+1:
-			return nil, fmt.Errorf("%w: %s is missing", ErrArchive, PaymentsName(out.Last+1))
+			return nil, invalidf("%s is missing", PaymentsName(out.Last+1))
 		default:
 			if err = v.verifyPaymentFile(root, no, out); err != nil {
 				return nil, fmt.Errorf("%s: %w", name, err)
@@ -102,7 +98,7 @@ func (v *EvidenceVerifier) verifyPaymentFile(root *os.Root, no uint64, out *Evid
 		out.Region, out.First = seal.Region, no
 	}
 	if seal.No != no || seal.Region != out.Region {
-		return fmt.Errorf("%w: the file is archive %d of region %s", ErrArchive, seal.No, seal.Region)
+		return invalidf("the file is archive %d of region %s", seal.No, seal.Region)
 	}
 	if v.Directories != nil {
 		if err = checkSignature(v.Sealer, v.Directories, &seal.Seal, seal.message()); err != nil {

@@ -18,12 +18,12 @@ import (
 // nodes reject the earlier file, so that file must not count as a copy in a backup or before offloading.
 func TestBackupDistinguishesSeals(t *testing.T) {
 	t.Parallel()
-	hash := func(parts ...[]byte) digest { return sha256.Sum256(bytes.Join(parts, nil)) }
+	hash := func(parts ...[]byte) hashSum { return sha256.Sum256(bytes.Join(parts, nil)) }
 	page := &ledger.BundlePage{Bundles: []ledger.Bundle{{Rows: []ledger.Row{{Key: []byte("k"), Value: []byte("v")}}}}}
 	root := page.Root(hash)
 	identify := func(year int) Identity {
 		a := &ledger.PaymentArchive{
-			No: 1, Pages: 1, Bundles: 1, Root: federation.Root(hash, []digest{root}), KeyID: "k1",
+			No: 1, Pages: 1, Bundles: 1, Root: federation.Root(hash, []hashSum{root}), KeyID: "k1",
 			Time: time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC),
 		}
 		var file bytes.Buffer

@@ -67,7 +67,7 @@ type Deps struct {
 
 // Writer gathers events and brings them into the log. Safe for concurrent use.
 type Writer struct {
-	deps   Deps
+	Deps
 	events *eventBatch
 	reads  *readBatch
 	lines  *prometheus.CounterVec
@@ -84,7 +84,7 @@ func New(d Deps) (*Writer, error) {
 	}
 	set := telemetry.NewMetricSet(d.Registerer)
 	a := &Writer{
-		deps: d, events: &eventBatch{node: d.Node, index: map[string]int{}, wake: make(chan struct{}, 1)},
+		Deps: d, events: &eventBatch{node: d.Node, index: map[string]int{}, wake: make(chan struct{}, 1)},
 		reads: &readBatch{wake: make(chan struct{}, 1)},
 		lines: set.CounterVec("gongji_audit_events_total", "Audit events, by event name.", "event"),
 		waits: set.Gauge("gongji_audit_waits",
@@ -98,8 +98,8 @@ func New(d Deps) (*Writer, error) {
 // object and result become fields of the line. No identity may stand in clear in any of them.
 func (a *Writer) QueueEvent(ctx context.Context, event string, attrs ...slog.Attr) {
 	a.lines.WithLabelValues(event).Inc()
-	if a.events.addEvent(a.deps.Now(), event, attrs) {
-		a.deps.Logger.LogAttrs(ctx, slog.LevelWarn, "audit", append(attrs, slog.String("event", event))...)
+	if a.events.addEvent(a.Now(), event, attrs) {
+		a.Logger.LogAttrs(ctx, slog.LevelWarn, "audit", append(attrs, slog.String("event", event))...)
 	}
 }
 
@@ -110,7 +110,7 @@ func (a *Writer) Notify(e ledger.Effects) {
 	if len(e.Audited) == 0 {
 		return
 	}
-	if lead, _ := a.deps.Log.Leadership(); lead.Leader {
+	if lead, _ := a.Log.Leadership(); lead.Leader {
 		for _, event := range e.Audited {
 			a.lines.WithLabelValues(event).Inc()
 		}
@@ -133,8 +133,8 @@ func (a *Writer) Run(ctx context.Context) error {
 }
 
 func (a *Writer) takeBatch() *access.WriteAudit {
-	c := &access.WriteAudit{Node: a.deps.Node, Lines: a.events.takeLines()}
-	a.deps.Random(c.Batch[:])
+	c := &access.WriteAudit{Node: a.Node, Lines: a.events.takeLines()}
+	a.Random(c.Batch[:])
 	if n := len(c.Lines); n > 0 && c.Lines[n-1].Event == overflowEvent { // the only line that was not queued
 		a.lines.WithLabelValues(overflowEvent).Add(float64(c.Lines[n-1].Count))
 	}
@@ -161,7 +161,7 @@ func (a *Writer) proposeBatch(ctx context.Context, c *access.WriteAudit) bool {
 
 // proposeOnce proposes a batch once, if there is a leader, and reports whether the log has it.
 func (a *Writer) proposeOnce(ctx context.Context, c *access.WriteAudit) bool {
-	lead, _ := a.deps.Log.Leadership()
+	lead, _ := a.Log.Leadership()
 	if len(c.Lines) == 0 || lead.LeaderID == "" {
 		return false
 	}
@@ -169,7 +169,7 @@ func (a *Writer) proposeOnce(ctx context.Context, c *access.WriteAudit) bool {
 	defer cancel()
 	err := a.propose(ctx, c)
 	if err != nil {
-		a.deps.Logger.WarnContext(ctx,
+		a.Logger.WarnContext(ctx,
 			"failed to replicate the last audit events; they are recorded only in this node's log output",
 			slog.Int("lines", len(c.Lines)), slog.String("error", err.Error()))
 	}
@@ -179,7 +179,7 @@ func (a *Writer) proposeOnce(ctx context.Context, c *access.WriteAudit) bool {
 func (a *Writer) propose(ctx context.Context, c state.Command) error {
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
-	o, err := leader.Propose(ctx, a.deps.Log, c)
+	o, err := leader.Propose(ctx, a.Log, c)
 	if err == nil && o.Code != "" {
 		err = fmt.Errorf("%w: %s", errRefused, o.Code)
 	}
@@ -189,12 +189,12 @@ func (a *Writer) propose(ctx context.Context, c state.Command) error {
 // RunCheckpoints signs checkpoints whenever this node leads, until ctx ends. A leader begins with a line that says so,
 // which its first checkpoint covers.
 func (a *Writer) RunCheckpoints(ctx context.Context) error {
-	return leader.Run(ctx, a.deps.Log, func(ctx context.Context) error {
+	return leader.Run(ctx, a.Log, func(ctx context.Context) error {
 		a.QueueEvent(ctx, leadershipEvent)
 		leader.Pause(ctx, 2*gatherFor) // the line stands in the log by then
 		for began := true; ctx.Err() == nil; began = false {
 			if err := a.signCheckpoint(ctx, began); err != nil && ctx.Err() == nil {
-				a.deps.Logger.LogAttrs(ctx, leader.JudgeError(err), "failed to sign a checkpoint of the audit log",
+				a.Logger.LogAttrs(ctx, leader.JudgeError(err), "failed to sign a checkpoint of the audit log",
 					slog.Any("error", err))
 			}
 			leader.Pause(ctx, checkpointEvery/12)
@@ -208,8 +208,8 @@ func (a *Writer) RunCheckpoints(ctx context.Context) error {
 func (a *Writer) signCheckpoint(ctx context.Context, began bool) error {
 	var head access.AuditHead
 	var oldest time.Time // of the lines without a checkpoint
-	err := a.deps.Log.Read(ctx, func(r consensus.Reader) error {
-		v := a.deps.Ledger.View(r)
+	err := a.Log.Read(ctx, func(r consensus.Reader) error {
+		v := a.Ledger.View(r)
 		var failed error
 		if head, failed = v.AuditHead(); failed != nil || head.Number == head.Checkpointed {
 			return failed
@@ -219,15 +219,15 @@ func (a *Writer) signCheckpoint(ctx context.Context, began bool) error {
 			return false
 		})
 	})
-	now := a.deps.Now()
+	now := a.Now()
 	due := began || head.Number-head.Checkpointed >= checkpointLines || now.Sub(oldest) >= checkpointEvery
 	if err != nil || head.Number == head.Checkpointed || !due {
 		return err
 	}
 	p := auditlog.Checkpoint{
-		Region: a.deps.Region, Number: head.Number, Digest: head.Digest, At: now.UTC().Truncate(time.Microsecond),
+		Region: a.Region, Number: head.Number, Digest: head.Digest, At: now.UTC().Truncate(time.Microsecond),
 	}
-	if p.KeyID, p.Signature, err = a.deps.Sign(p.Message()); err != nil {
+	if p.KeyID, p.Signature, err = a.Sign(p.Message()); err != nil {
 		return err
 	}
 	err = a.propose(ctx, &access.KeepCheckpoint{Checkpoint: p})

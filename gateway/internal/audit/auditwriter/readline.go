@@ -134,7 +134,7 @@ func (a *Writer) describeRead(r *readRecord) auditlog.Line {
 		result = auditlog.ResultRefused
 	}
 	return auditlog.Line{
-		SeenAt: r.at, Node: a.deps.Node, Event: event, Object: r.Call, Result: result, Count: r.count,
+		SeenAt: r.at, Node: a.Node, Event: event, Object: r.Call, Result: result, Count: r.count,
 		Attrs: r.listAttrs(a.findPersons(&r.Read)),
 	}
 }
@@ -145,11 +145,11 @@ func (a *Writer) findPersons(r *Read) ([]string, string) {
 	masks, tokens := r.maskPerson(), ledger.Tokens(nil)
 	if r.Person != nil {
 		var err error
-		if tokens, err = a.deps.Vault.Tokens(*r.Person); err != nil {
+		if tokens, err = a.Vault.Tokens(*r.Person); err != nil {
 			return masks, unknownToken
 		}
 	}
-	index, _ := leader.ReadOwnState(a.deps.Log, a.deps.Ledger, func(v ledger.View) (string, error) {
+	index, _ := leader.ReadOwnState(a.Log, a.Ledger, func(v ledger.View) (string, error) {
 		if r.Person == nil && len(r.IDs) <= namedIDsMax {
 			masks, tokens = findParties(v, r.IDs)
 		}

@@ -89,7 +89,7 @@ func (a *Writer) QueueRead(ctx context.Context, r Read) {
 		n := min(len(ids), idsMax)
 		r.IDs, ids = ids[:n], ids[n:]
 		a.lines.WithLabelValues(r.nameEvent()).Inc()
-		switch record, isNew := a.reads.add(a.deps.Now(), r); {
+		switch record, isNew := a.reads.add(a.Now(), r); {
 		case record.lost:
 			a.lines.WithLabelValues(overflowEvent).Inc()
 			a.logRead(ctx, slog.LevelWarn, &r)
@@ -117,7 +117,7 @@ func (a *Writer) logRead(ctx context.Context, level slog.Level, r *Read) {
 	for _, attr := range r.listAttrs(r.maskPerson(), "") {
 		attrs = append(attrs, slog.String(attr.Name, attr.Value))
 	}
-	a.deps.Logger.LogAttrs(ctx, level, "audit", attrs...)
+	a.Logger.LogAttrs(ctx, level, "audit", attrs...)
 }
 
 // add counts a read in its record, and reports whether that is new. The records of lost reads cost nothing, because
@@ -177,14 +177,14 @@ func (a *Writer) RunReads(ctx context.Context) {
 func (a *Writer) writeReads(ctx context.Context, records []*readRecord) {
 	left := len(records)
 	for some := range slices.Chunk(records, linesMax) {
-		c := &access.WriteAudit{Node: a.deps.Node + readsSuffix, Lines: make([]auditlog.Line, len(some))}
-		a.deps.Random(c.Batch[:])
+		c := &access.WriteAudit{Node: a.Node + readsSuffix, Lines: make([]auditlog.Line, len(some))}
+		a.Random(c.Batch[:])
 		for i, r := range some {
 			c.Lines[i] = a.describeRead(r)
 		}
 		markBatch(c.Lines)
 		if !a.proposeBatch(ctx, c) {
-			a.deps.Logger.WarnContext(ctx,
+			a.Logger.WarnContext(ctx,
 				"failed to replicate the last audited reads; they are recorded only in this node's log output",
 				slog.Int("lines", left))
 			return

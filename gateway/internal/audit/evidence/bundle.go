@@ -31,6 +31,11 @@ const bundleContext = "gongji-evidence-v1\x00"
 // ErrBundle: what was read is no whole bundle. The text says what is wrong with it.
 var ErrBundle = errors.New("evidence: invalid bundle")
 
+// invalidf returns an ErrBundle with its reason.
+func invalidf(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", ErrBundle, fmt.Sprintf(format, args...))
+}
+
 // Bundle is everything that proves what regions told each other about one payment, grant or mandate, put together by
 // one of them. Its JSON has one form, and that region signs the whole, so that nothing can be changed or left out
 // afterwards. What the region says of itself stands apart (OwnClaims), since nobody else has signed it.
@@ -116,7 +121,7 @@ func (b *Bundle) Sign(s federation.Sealer) ([]byte, error) {
 		}
 		b.KeyID = id
 	}
-	return nil, fmt.Errorf("%w: the signing key changed during signing", ErrBundle)
+	return nil, invalidf("the signing key changed during signing")
 }
 
 // signedBytes is what is signed: the bundle without its signature.
@@ -158,24 +163,24 @@ func compareReceipts(a, b Receipt) int {
 func DecodeBundle(data []byte) (*Bundle, error) {
 	data = bytes.TrimSuffix(data, []byte("\n"))
 	if len(data) > BundleMax {
-		return nil, fmt.Errorf("%w: the file is too large (%d bytes)", ErrBundle, len(data))
+		return nil, invalidf("the file is too large (%d bytes)", len(data))
 	}
 	var b Bundle
 	if err := json.Unmarshal(data, &b); err != nil {
-		return nil, fmt.Errorf("%w: the file is not a bundle in JSON format", ErrBundle)
+		return nil, invalidf("the file is not a bundle in JSON format")
 	}
 	again, err := json.Marshal(&b)
 	switch {
 	case err != nil || !bytes.Equal(again, data):
-		return nil, fmt.Errorf("%w: the file is not in canonical form", ErrBundle)
+		return nil, invalidf("the file is not in canonical form")
 	case b.Format != Format:
-		return nil, fmt.Errorf("%w: the format is %q, but this program reads %s", ErrBundle, b.Format, Format)
+		return nil, invalidf("the format is %q, but this program reads %s", b.Format, Format)
 	case b.Proofs == nil || b.Receipts == nil || b.OwnClaims == nil || len(b.Proofs) > proofsMax ||
 		len(b.Receipts) > receiptsMax || len(b.OwnClaims) > claimsMax || len(b.Requests) > requestsMax ||
 		len(b.Missing) > missingMax:
-		return nil, fmt.Errorf("%w: a list is missing or too long", ErrBundle)
+		return nil, invalidf("a list is missing or too long")
 	case !slices.IsSortedFunc(b.Proofs, compareProofs) || !slices.IsSortedFunc(b.Receipts, compareReceipts):
-		return nil, fmt.Errorf("%w: the proofs or receipts are out of order", ErrBundle)
+		return nil, invalidf("the proofs or receipts are out of order")
 	}
 	return &b, nil
 }

@@ -14,10 +14,6 @@ import (
 	"gongji/internal/bilingual"
 )
 
-func invalidf(format string, args ...any) error {
-	return fmt.Errorf("%w: %s", ErrBundle, fmt.Sprintf(format, args...))
-}
-
 // clearingCheck is the check of one bundle's clearing.
 type clearingCheck struct {
 	*bundleCheck

@@ -26,8 +26,8 @@ type Source interface {
 var _ Source = ledger.View{}
 
 // Leaves are the leaves of a parcel's tree, as its signed header covers them.
-func Leaves(p *ledger.Parcel) [][federation.HashSize]byte {
-	leaves := make([][federation.HashSize]byte, len(p.Leaves)/federation.HashSize)
+func Leaves(p *ledger.Parcel) []hashSum {
+	leaves := make([]hashSum, len(p.Leaves)/federation.HashSize)
 	for i := range leaves {
 		copy(leaves[i][:], p.Leaves[i*federation.HashSize:])
 	}
@@ -35,7 +35,7 @@ func Leaves(p *ledger.Parcel) [][federation.HashSize]byte {
 }
 
 // Leaf is the leaf of a numbered message.
-func Leaf(h federation.Hash, m *ledger.InMessage) [federation.HashSize]byte {
+func Leaf(h federation.Hash, m *ledger.InMessage) hashSum {
 	return federation.Leaf(h, &federation.Message{
 		Class: federation.Numbered, Number: m.Number, Chain: m.Chain, Salt: m.Salt, Body: m.Body,
 		PersonsDigest: m.PersonsDigest,
@@ -43,8 +43,8 @@ func Leaf(h federation.Hash, m *ledger.InMessage) [federation.HashSize]byte {
 }
 
 // ContentDigest is the digest of a message of this region's, as its chain covers it.
-func ContentDigest(h federation.Hash, m *ledger.OutMessage) [federation.HashSize]byte {
-	var persons [federation.HashSize]byte
+func ContentDigest(h federation.Hash, m *ledger.OutMessage) hashSum {
+	var persons hashSum
 	if m.Persons != nil {
 		persons = m.Persons.Digest
 	}
@@ -137,7 +137,7 @@ func (b *Bundle) addReceipt(v Source, h federation.Hash, p *ledger.MessagePlace,
 		return err
 	}
 	out := &Receipt{Header: header, Signature: signature, First: p.Number}
-	var before [federation.HashSize]byte
+	var before hashSum
 	if p.Number > 1 {
 		m, err := v.SentMessage(p.Peer, p.Epoch, p.Number-1)
 		if err != nil || m == nil {
@@ -169,3 +169,6 @@ func (b *Bundle) contentOf(h federation.Hash, m *ledger.OutMessage) Content {
 	d := ContentDigest(h, m)
 	return Content{Digest: d[:]}
 }
+
+// hashSum is a digest of the federation's hash function.
+type hashSum = [federation.HashSize]byte

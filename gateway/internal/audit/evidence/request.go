@@ -7,7 +7,6 @@ package evidence
 
 import (
 	"encoding/hex"
-	"fmt"
 	"strings"
 	"time"
 
@@ -75,19 +74,17 @@ func (r *Request) CheckSignature(s federation.Sealer) error {
 	body, wrong := hex.DecodeString(r.Body)
 	switch {
 	case err != nil || wrong != nil || len(body) != federation.HashSize || r.Body != strings.ToLower(r.Body):
-		return fmt.Errorf("%w: a request from platform %s is malformed", ErrBundle, r.Platform)
+		return invalidf("a request from platform %s is malformed", r.Platform)
 	case r.At.Sub(said).Abs() > requestWindow:
-		return fmt.Errorf("%w: the request from platform %s was signed at %s but processed at %s",
-			ErrBundle, r.Platform, r.Time,
+		return invalidf("the request from platform %s was signed at %s but processed at %s", r.Platform, r.Time,
 			r.At.Format(time.RFC3339))
 	case r.Registered.After(r.At):
-		return fmt.Errorf("%w: key %s of platform %s was registered after its request", ErrBundle, r.KeyID, r.Platform)
+		return invalidf("key %s of platform %s was registered after its request", r.KeyID, r.Platform)
 	case r.pathSubject() != "" && r.pathSubject() != r.Subject &&
 		!ledger.HaveSameGrantTag(r.pathSubject(), r.Subject): // the path has the ID that a restore has lost
-		return fmt.Errorf("%w: the request from platform %s refers to another subject, %s",
-			ErrBundle, r.Platform, r.pathSubject())
+		return invalidf("the request from platform %s refers to another subject, %s", r.Platform, r.pathSubject())
 	case s.Verify(r.Public, r.signedBytes(), r.Signature) != nil:
-		return fmt.Errorf("%w: the request from platform %s was not signed with its key %s", ErrBundle, r.Platform, r.KeyID)
+		return invalidf("the request from platform %s was not signed with its key %s", r.Platform, r.KeyID)
 	}
 	return nil
 }
@@ -109,15 +106,14 @@ func (r *Request) pathSubject() string {
 // checkRequest checks one request of the bundle and says it in words.
 func (x *bundleCheck) checkRequest(r *Request) error {
 	if r.Subject != x.b.Subject {
-		return fmt.Errorf("%w: a request does not refer to %s", ErrBundle, x.b.Subject)
+		return invalidf("a request does not refer to %s", x.b.Subject)
 	}
 	if err := r.CheckSignature(x.Sealer); err != nil {
 		return err
 	}
 	pinned, known := x.Platforms[r.KeyID]
 	if known && string(pinned) != string(r.Public) {
-		return fmt.Errorf("%w: key %s of platform %s differs from the key that was specified for the platform",
-			ErrBundle, r.KeyID,
+		return invalidf("key %s of platform %s differs from the key that was specified for the platform", r.KeyID,
 			r.Platform)
 	}
 	x.out.Requests++

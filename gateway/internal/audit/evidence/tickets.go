@@ -29,7 +29,10 @@ const rootsMax = 4096
 var ErrTicket = errors.New("evidence: ticket refused")
 
 // ErrTicketExpired is the ErrTicket of an authentic ticket that has arrived too late.
-var ErrTicketExpired = fmt.Errorf("%w: expired", ErrTicket)
+var ErrTicketExpired = refuseTicket("expired")
+
+// refuseTicket returns an ErrTicket with its reason.
+func refuseTicket(reason string) error { return fmt.Errorf("%w: %s", ErrTicket, reason) }
 
 // Tickets checks tickets. Safe for concurrent use.
 type Tickets struct {
@@ -58,14 +61,14 @@ func (t *Tickets) Check(
 ) error {
 	who := shown.Who
 	if len(h.GetTicket()) == 0 {
-		return fmt.Errorf("%w: there is none", ErrTicket)
+		return refuseTicket("there is none")
 	}
 	if dir == nil {
-		return fmt.Errorf("%w: no directory", ErrTicket)
+		return refuseTicket("no directory")
 	}
 	proof, err := federation.DecodeProof(h.GetTicket())
 	if err != nil {
-		return fmt.Errorf("%w: not a proof", ErrTicket)
+		return refuseTicket("not a proof")
 	}
 	header, err := t.roots.VerifyProof(dir, proof)
 	if err != nil {
@@ -73,7 +76,7 @@ func (t *Tickets) Check(
 	}
 	body, err := wire.Decode(proof.Body)
 	if err != nil || body.GetTicket() == nil || proof.Class != federation.Answer {
-		return fmt.Errorf("%w: the proof is of something else", ErrTicket)
+		return refuseTicket("the proof is of something else")
 	}
 	ticket := body.GetTicket()
 	salt := proof.PersonsSalt
@@ -82,17 +85,17 @@ func (t *Tickets) Check(
 	}
 	switch {
 	case string(header.From) != who.Region:
-		return fmt.Errorf("%w: not signed by the home of the person", ErrTicket)
+		return refuseTicket("not signed by the home of the person")
 	case federation.PersonsDigest(t.hash, salt, vault.EncodeClear(who)) != proof.PersonsDigest:
-		return fmt.Errorf("%w: of another person", ErrTicket)
+		return refuseTicket("of another person")
 	case header.To != origin || ticket.GetVisitRegion() != string(origin):
-		return fmt.Errorf("%w: for another visit region", ErrTicket)
+		return refuseTicket("for another visit region")
 	case ticket.GetCode() != "":
-		return fmt.Errorf("%w: the look-up was refused", ErrTicket)
+		return refuseTicket("the look-up was refused")
 	case ticket.GetPaymentId() == "" || ticket.GetPaymentId() != h.GetPaymentId():
-		return fmt.Errorf("%w: for another payment", ErrTicket)
+		return refuseTicket("for another payment")
 	case ticket.GetAmount() < h.GetAmount():
-		return fmt.Errorf("%w: for a smaller amount", ErrTicket)
+		return refuseTicket("for a smaller amount")
 	case now.UnixMicro() > ticket.GetExpires():
 		return ErrTicketExpired
 	}
@@ -101,15 +104,15 @@ func (t *Tickets) Check(
 			return nil
 		}
 	}
-	return fmt.Errorf("%w: for other grants", ErrTicket)
+	return refuseTicket("for other grants")
 }
 
 // BlindTicket takes the salt of its persons out of a ticket, and returns it with the commitment, for the hold requests
 // that show the ticket. Bytes that are no proof are returned unchanged: the payer's home refuses them.
-func BlindTicket(ticket []byte) ([]byte, [federation.SaltSize]byte, [federation.HashSize]byte) {
+func BlindTicket(ticket []byte) ([]byte, [federation.SaltSize]byte, hashSum) {
 	p, err := federation.DecodeProof(ticket)
 	if err != nil {
-		return ticket, [federation.SaltSize]byte{}, [federation.HashSize]byte{}
+		return ticket, [federation.SaltSize]byte{}, hashSum{}
 	}
 	return federation.EncodeProof(p.Blind()), p.PersonsSalt, p.PersonsDigest
 }

@@ -162,20 +162,19 @@ func (x *bundleCheck) checkBundle() error {
 	key, ok := dir.Key(region, x.b.KeyID)
 	switch {
 	case !ok || key.Use != federation.UseSign:
-		return fmt.Errorf("%w: it is signed with key %q, which the directory does not list as a signing key of %s",
-			ErrBundle, x.b.KeyID,
+		return invalidf("it is signed with key %q, which the directory does not list as a signing key of %s", x.b.KeyID,
 			region)
 	case key.Revoked:
-		return fmt.Errorf("%w: it is signed with key %q, which had already been revoked", ErrBundle, x.b.KeyID)
+		return invalidf("it is signed with key %q, which had already been revoked", x.b.KeyID)
 	case !key.ValidAt(x.b.Prepared):
-		return fmt.Errorf("%w: it is signed with key %q, which was not valid at that time", ErrBundle, x.b.KeyID)
+		return invalidf("it is signed with key %q, which was not valid at that time", x.b.KeyID)
 	}
 	message, err := x.b.signedBytes()
 	if err != nil {
 		return err
 	}
 	if x.Sealer.Verify(key.Public, message, x.b.Signature) != nil {
-		return fmt.Errorf("%w: it was modified after %s signed it", ErrBundle, region)
+		return invalidf("it was modified after %s signed it", region)
 	}
 	x.noteRevokedKey(region, x.b.KeyID, x.b.Prepared)
 	return nil
@@ -217,11 +216,11 @@ func (x *bundleCheck) checkProof(data []byte) error {
 	ticket := body.GetTicket()
 	switch {
 	case Subject(body) != x.b.Subject:
-		return fmt.Errorf("%w: the message does not refer to %s", ErrBundle, x.b.Subject)
+		return invalidf("the message does not refer to %s", x.b.Subject)
 	case string(h.To) != x.b.Region && ticket == nil:
-		return fmt.Errorf("%w: the message was not addressed to %s", ErrBundle, x.b.Region)
+		return invalidf("the message was not addressed to %s", x.b.Region)
 	case ticket != nil && p.Class != federation.Answer, ticket == nil && p.Class != federation.Numbered:
-		return fmt.Errorf("%w: the message has the wrong class", ErrBundle)
+		return invalidf("the message has the wrong class")
 	}
 	x.out.Proofs++
 	x.noteRevokedKey(h.From, h.SignKey, h.Time)
@@ -244,7 +243,7 @@ func (x *bundleCheck) checkTicketIn(body *wirepb.Body) error {
 
 // countPerson compares the person that was asked about with the one of a message, if the message has the salt.
 func (x *bundleCheck) countPerson(p *federation.Proof) {
-	if p.PersonsDigest == [federation.HashSize]byte{} {
+	if p.PersonsDigest == (hashSum{}) {
 		return
 	}
 	x.out.PersonsAll++
@@ -265,9 +264,9 @@ func (x *bundleCheck) checkReceipt(r *Receipt) error {
 	}
 	if string(h.To) != x.b.Region || len(r.Before) != federation.HashSize || r.First == 0 || len(r.Contents) == 0 ||
 		h.Ack.Number != r.First+uint64(len(r.Contents))-1 {
-		return fmt.Errorf("%w: the receipt is for other messages", ErrBundle)
+		return invalidf("the receipt is for other messages")
 	}
-	chain := [federation.HashSize]byte(r.Before)
+	chain := hashSum(r.Before)
 	var whole []*wirepb.Body
 	for i := range r.Contents {
 		content, body, err := x.checkContent(&r.Contents[i])
@@ -280,7 +279,7 @@ func (x *bundleCheck) checkReceipt(r *Receipt) error {
 		chain = federation.Chain(x.Sealer.Hash, chain, r.First+uint64(i), content) //nolint:gosec // an index
 	}
 	if chain != h.Ack.Chain {
-		return fmt.Errorf("%w: %s signed a receipt for different content", ErrBundle, h.From)
+		return invalidf("%s signed a receipt for different content", h.From)
 	}
 	x.out.Receipts++
 	x.noteRevokedKey(h.From, h.SignKey, h.Time)
@@ -294,26 +293,26 @@ func (x *bundleCheck) checkReceipt(r *Receipt) error {
 }
 
 // checkContent is the digest of one message of a receipt, and its body where it is about the subject.
-func (x *bundleCheck) checkContent(c *Content) ([federation.HashSize]byte, *wirepb.Body, error) {
-	var persons [federation.HashSize]byte
+func (x *bundleCheck) checkContent(c *Content) (hashSum, *wirepb.Body, error) {
+	var persons hashSum
 	if len(c.Digest) > 0 {
 		if len(c.Digest) != federation.HashSize || len(c.Body) > 0 || len(c.Persons) > 0 {
-			return persons, nil, fmt.Errorf("%w: a message's digest is malformed or is combined with a body", ErrBundle)
+			return persons, nil, invalidf("a message's digest is malformed or is combined with a body")
 		}
-		return [federation.HashSize]byte(c.Digest), nil, nil
+		return hashSum(c.Digest), nil, nil
 	}
 	if len(c.Persons) > 0 {
 		if len(c.Persons) != federation.HashSize || bytes.Equal(c.Persons, persons[:]) {
-			return persons, nil, fmt.Errorf("%w: the digest of the identities is malformed", ErrBundle)
+			return persons, nil, invalidf("the digest of the identities is malformed")
 		}
-		persons = [federation.HashSize]byte(c.Persons)
+		persons = hashSum(c.Persons)
 	}
 	body, err := wire.Decode(c.Body)
 	if err != nil {
 		return persons, nil, fmt.Errorf("%w: %w", ErrBundle, err)
 	}
 	if Subject(body) != x.b.Subject {
-		return persons, nil, fmt.Errorf("%w: a message does not refer to %s", ErrBundle, x.b.Subject)
+		return persons, nil, invalidf("a message does not refer to %s", x.b.Subject)
 	}
 	return federation.ContentDigest(x.Sealer.Hash, c.Body, persons), body, nil
 }
