@@ -3,7 +3,6 @@ package config
 // This file has the section adapter: which system keeps the accounts, and how the gateway reaches it.
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -165,7 +164,7 @@ const (
 
 func (s Postgres) validateTables(p *problems, section string) {
 	key := "adapter." + section + "."
-	p.check(s.ConnectionFile != "", key+"connection_file", "is missing")
+	p.require(s.ConnectionFile, key+"connection_file")
 	p.check(schemaForm.MatchString(s.Schema), key+"schema",
 		"must be 1 to 63 characters from a-z 0-9 _ and begin with a letter")
 	checkRange(p, key+"connections", s.Connections, 1, connectionsMax)
@@ -173,10 +172,7 @@ func (s Postgres) validateTables(p *problems, section string) {
 }
 
 func (s Postgres) validateStatements(p *problems, section string) {
-	key, page := "adapter."+section+".", "docs/core-sql.md"
-	if section == AdapterMySQL {
-		page = "docs/core-sql.md"
-	}
+	key := "adapter." + section + "."
 	p.check(slices.Contains([]string{TakeAtHold, TakeAtCapture}, s.TakeAt), key+"take_at", "must be hold or capture")
 	type statement struct{ field, text string }
 	needed := []statement{{"account", s.Account}, {"take", s.Take}, {"give", s.Give}}
@@ -184,7 +180,7 @@ func (s Postgres) validateStatements(p *problems, section string) {
 		needed = append(needed, statement{"premium_paid", s.PremiumPaid}, statement{"pay_premium", s.PayPremium})
 	}
 	for _, f := range needed {
-		p.check(f.text != "", key+f.field, "is missing: specify the SQL statement (see "+page+")")
-		p.check(len(f.text) <= statementMax, key+f.field, fmt.Sprintf("must be at most %d bytes long", statementMax))
+		p.check(f.text != "", key+f.field, "is missing: specify the SQL statement (see docs/core-sql.md)")
+		p.check(len(f.text) <= statementMax, key+f.field, "must be at most %d bytes long", statementMax)
 	}
 }

@@ -3,7 +3,6 @@ package config
 // This file has the settings of the bus between the regions.
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,7 +45,7 @@ type KafkaSASL struct {
 
 func (k *Kafka) validate(p *problems, self string) {
 	p.check(len(k.Brokers) > 0 && len(k.Brokers) <= brokersMax, "kafka.brokers",
-		fmt.Sprintf("must list 1 to %d addresses", brokersMax))
+		"must list 1 to %d addresses", brokersMax)
 	local := true
 	for i, b := range k.Brokers {
 		p.check(isHostPort(b), "kafka.brokers["+strconv.Itoa(i)+"]", "must be host:port")
@@ -65,9 +64,9 @@ func (k *Kafka) validate(p *problems, self string) {
 	}
 	mechanisms := []string{SASLPlain, SASLSCRAM256, SASLSCRAM512}
 	p.check(slices.Contains(mechanisms, k.SASL.Mechanism), "kafka.sasl.mechanism",
-		"must be one of "+strings.Join(mechanisms, ", "))
-	p.check(k.SASL.User != "", "kafka.sasl.user", "is missing")
-	p.check(k.SASL.PasswordFile != "", "kafka.sasl.password_file", "is missing")
+		"must be one of %s", strings.Join(mechanisms, ", "))
+	p.require(k.SASL.User, "kafka.sasl.user")
+	p.require(k.SASL.PasswordFile, "kafka.sasl.password_file")
 	p.check(k.SASL.Mechanism != SASLPlain || k.TLS != (KafkaTLS{}) || local, "kafka.sasl.mechanism",
 		"plain sends the password unencrypted: set kafka.tls, or use scram-sha-512")
 }

@@ -16,6 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -39,10 +40,7 @@ func (c Config) ListMisleading() []Misleading { return slices.Clone(c.misleading
 
 // RejectMisleading returns ErrInvalid with the misleading values, or nil if there are none.
 func (c Config) RejectMisleading() error {
-	var p problems
-	for _, m := range c.misleading {
-		p = append(p, m.explain())
-	}
+	p := problems(lists.Map(c.misleading, Misleading.explain))
 	return p.err()
 }
 

@@ -4,7 +4,6 @@ package config
 
 import (
 	"encoding/hex"
-	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -95,7 +94,7 @@ const (
 )
 
 func (c Config) validatePlatforms(p *problems) {
-	p.check(len(c.Platforms) <= platformsMax, "platforms", fmt.Sprintf("must have at most %d entries", platformsMax))
+	p.check(len(c.Platforms) <= platformsMax, "platforms", "must have at most %d entries", platformsMax)
 	ids := map[string]bool{}
 	for i, f := range c.Platforms {
 		field := "platforms[" + strconv.Itoa(i) + "]"
@@ -112,9 +111,9 @@ func (p Platform) validate(out *problems, field string) {
 	out.check(isPublicKey(p.Public), field+".public", "must be an SM2 public key (04 ‖ x ‖ y) in base64")
 	out.check(p.Role == "" || p.Role == RolePlatform || p.Role == RoleReader, field+".role", "must be platform or reader")
 	out.check((p.Role == "") != (len(p.Roles) == 0), field+".roles", "exactly one of role and roles must be set")
-	out.check(len(p.Roles) <= rolesMax, field+".roles", fmt.Sprintf("must have at most %d entries", rolesMax))
+	out.check(len(p.Roles) <= rolesMax, field+".roles", "must have at most %d entries", rolesMax)
 	out.check(len(p.For) <= worksForMax, field+".for",
-		fmt.Sprintf("must list at most %d platforms (use all for every platform)", worksForMax))
+		"must list at most %d platforms (use all for every platform)", worksForMax)
 	alone := !slices.Contains(p.For, "all") && !slices.Contains(p.For, "own") || len(p.For) == 1
 	out.check(alone, field+".for", "all and own cannot be combined with other values")
 	const mandates = "gongji/premium" // the reserved platform of the payments that mandates make
@@ -138,11 +137,11 @@ func (c Config) validateFront(p *problems) {
 			c.Front.MinTLS == "" && c.Front.CertificateHeader == "", "front", "requires listen.api_front")
 		return
 	}
-	p.check(c.Front.CertFile != "", "front.cert_file", "is missing")
-	p.check(c.Front.KeyFile != "", "front.key_file", "is missing")
-	p.check(c.Front.ClientCAFile != "", "front.client_ca_file", "is missing")
+	p.require(c.Front.CertFile, "front.cert_file")
+	p.require(c.Front.KeyFile, "front.key_file")
+	p.require(c.Front.ClientCAFile, "front.client_ca_file")
 	p.check(len(c.Front.Pins) > 0 && len(c.Front.Pins) <= pinsMax, "front.pins",
-		fmt.Sprintf("must list 1 to %d digests", pinsMax))
+		"must list 1 to %d digests", pinsMax)
 	p.check(!slices.ContainsFunc(c.Front.Pins, func(s string) bool { return !isDigest(s) }), "front.pins",
 		"must have 64 lower-case hex digits each")
 	checkMinTLS(p, "front.min_tls", c.Front.MinTLS)

@@ -51,9 +51,9 @@ func (p *problems) checkPair(ok bool, field, en, zh string) {
 	}
 }
 
-func (p *problems) check(ok bool, field, text string) {
+func (p *problems) check(ok bool, field, format string, args ...any) {
 	if !ok {
-		p.add(field, "%s", text)
+		p.add(field, format, args...)
 	}
 }
 
@@ -68,6 +68,9 @@ func checkRange[T cmp.Ordered](p *problems, field string, value, low, high T) {
 func (p *problems) checkName(field, name string) {
 	p.check(nameForm.MatchString(name), field, "must be 1 to 64 characters from A-Z a-z 0-9 . _ -")
 }
+
+// require checks that a setting has a value.
+func (p *problems) require(value, field string) { p.check(value != "", field, "is missing") }
 
 // sweepRateMax bounds what a sweep may ask of a core system in a second.
 const sweepRateMax = 100_000
@@ -84,7 +87,7 @@ func (c Config) Validate() error {
 	var p problems
 	p.check(regionForm.MatchString(c.Region), "region", "must be a six-digit code in quotes")
 	p.checkName("node_id", c.NodeID)
-	p.check(c.DataDir != "", "data_dir", "is missing")
+	p.require(c.DataDir, "data_dir")
 	for _, setting := range [][2]string{{"fresh_start", c.FreshStart}, {"new_core", c.NewCore}} {
 		_, notDay := time.Parse(time.DateOnly, setting[1])
 		p.check(setting[1] == "" || notDay == nil, setting[0], "must be a date in quotes, such as \"2026-12-01\"")
@@ -174,7 +177,7 @@ var siteForm = regexp.MustCompile(`^[\p{L}\p{N}._-]*$`)
 const siteMax = 64
 
 func (c Config) validatePeers(p *problems) {
-	p.check(len(c.Peers) > 0 && len(c.Peers) <= peersMax, "peers", fmt.Sprintf("must list 1 to %d nodes", peersMax))
+	p.check(len(c.Peers) > 0 && len(c.Peers) <= peersMax, "peers", "must list 1 to %d nodes", peersMax)
 	ids, addrs := map[string]bool{}, map[string]bool{}
 	for i, peer := range c.Peers {
 		field := "peers[" + strconv.Itoa(i) + "]"
@@ -192,9 +195,9 @@ func (c Config) validatePeers(p *problems) {
 
 func (c Config) validateFederation(p *problems) {
 	c.Kafka.validate(p, c.Region)
-	p.check(c.Directory.File != "", "directory.file", "is missing")
+	p.require(c.Directory.File, "directory.file")
 	n := len(c.Directory.Roots)
-	p.check(n > 0 && n <= rootsMax, "directory.roots", fmt.Sprintf("must list 1 to %d keys", rootsMax))
+	p.check(n > 0 && n <= rootsMax, "directory.roots", "must list 1 to %d keys", rootsMax)
 	p.check(c.Directory.Threshold >= 1 && c.Directory.Threshold <= max(n, 1), "directory.threshold",
 		"must be between 1 and the number of roots")
 	ids := map[string]bool{}
@@ -228,19 +231,19 @@ func (k Keys) validate(p *problems) {
 	}
 	path, ok := strings.CutPrefix(k.Module, ModuleScheme)
 	p.check(ok && strings.HasPrefix(path, "/") && len(path) <= socketMax, "keys.module",
-		fmt.Sprintf("must be unix:// followed by an absolute path of at most %d bytes", socketMax))
+		"must be unix:// followed by an absolute path of at most %d bytes", socketMax)
 	p.check(k.Dir == "" && k.KEKFile == "" && k.PassphraseFile == "", "keys",
 		"must specify either a folder or a key module, but not both")
-	p.check(k.PINFile != "", "keys.pin_file", "is missing")
+	p.require(k.PINFile, "keys.pin_file")
 }
 
 // socketMax is the longest path of a Unix socket, in bytes.
 const socketMax = 107
 
 func (c Config) validateTLS(p *problems) {
-	p.check(c.TLS.CertFile != "", "tls.cert_file", "is missing")
-	p.check(c.TLS.KeyFile != "", "tls.key_file", "is missing")
-	p.check(c.TLS.CAFile != "", "tls.ca_file", "is missing")
+	p.require(c.TLS.CertFile, "tls.cert_file")
+	p.require(c.TLS.KeyFile, "tls.key_file")
+	p.require(c.TLS.CAFile, "tls.ca_file")
 	p.check((c.APITLS.CertFile == "") == (c.APITLS.KeyFile == ""), "api_tls",
 		"must have both cert_file and key_file, or neither")
 	p.check((c.AdminTLS.CertFile == "") == (c.AdminTLS.KeyFile == ""), "admin_tls",
@@ -298,8 +301,7 @@ func isLoopback(addr string) bool {
 	if err != nil {
 		return false
 	}
-	ip := net.ParseIP(host)
-	return host == "localhost" || (ip != nil && ip.IsLoopback())
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
 func isBaseURL(s string) bool {
