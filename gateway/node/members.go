@@ -13,6 +13,7 @@ import (
 	"gongji/gateway/internal/cluster/certkeeper"
 	"gongji/gateway/internal/cluster/members"
 	"gongji/gateway/internal/ops/overview"
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -89,11 +90,7 @@ func (n *Node) listVoters() []string {
 }
 
 func listPeers(c config.Config) []raftlog.Peer {
-	peers := make([]raftlog.Peer, len(c.Peers))
-	for i, p := range c.Peers {
-		peers[i] = raftlog.Peer{ID: p.ID, Addr: p.Addr}
-	}
-	return peers
+	return lists.Map(c.Peers, func(p config.Peer) raftlog.Peer { return raftlog.Peer{ID: p.ID, Addr: p.Addr} })
 }
 
 // MoveOffline tells a stopped node that the members are now where its configuration says. Errors: raftlog.ErrInUse,

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -175,11 +176,7 @@ func (t *Target) checkLogReaches(ctx context.Context, m *Manifest, index uint64)
 }
 
 func (m *Manifest) keysOf(files []File) []string {
-	keys := make([]string, len(files))
-	for i, f := range files {
-		keys[i] = m.keyOf(f)
-	}
-	return keys
+	return lists.Map(files, m.keyOf)
 }
 
 // sampleFiles reads the first byte of some files from a cursor on, and returns the next cursor. The cursor stays at a

@@ -70,7 +70,7 @@ type Deps struct {
 
 // Keeper is safe for concurrent use.
 type Keeper struct {
-	deps     Deps
+	Deps
 	seen     *seenList
 	issues   allowance // by platform key
 	reports  allowance // of rejected handshakes, by subject
@@ -99,7 +99,7 @@ type openedIssuer struct {
 // New reads what the node has stored, and starts nothing. A corrupted file is logged, and later replaced.
 func New(d Deps) (*Keeper, error) {
 	k := &Keeper{
-		deps: d, seen: newSeenList(), issues: allowance{period: time.Hour, each: issuesPerHour, total: recordsMax},
+		Deps: d, seen: newSeenList(), issues: allowance{period: time.Hour, each: issuesPerHour, total: recordsMax},
 		reports: allowance{period: time.Minute, each: 1, total: reportsPerMinute},
 	}
 	k.findings.Store(new([]admin.Finding))
@@ -115,13 +115,13 @@ func New(d Deps) (*Keeper, error) {
 
 // Run works until ctx ends.
 func (k *Keeper) Run(ctx context.Context) error {
-	if k.deps.PeerFile == "" && !slices.ContainsFunc(k.deps.OtherFiles, func(f string) bool { return f != "" }) {
+	if k.PeerFile == "" && !slices.ContainsFunc(k.OtherFiles, func(f string) bool { return f != "" }) {
 		return nil
 	}
 	var workedAt time.Time
 	var issuer []byte
 	for mayRenew := false; ctx.Err() == nil; leader.Pause(ctx, lookEvery) {
-		now, sealed, may := k.deps.Now(), k.findIssuer().Sealed, k.mayRenew()
+		now, sealed, may := k.Now(), k.findIssuer().Sealed, k.mayRenew()
 		if now.Sub(workedAt).Abs() >= workEvery || may != mayRenew || !bytes.Equal(sealed, issuer) {
 			workedAt, issuer, mayRenew = now, sealed, may
 			_ = k.CatchUp(ctx) // It reports its failures as findings.
@@ -146,7 +146,7 @@ func (k *Keeper) CatchUp(ctx context.Context) error {
 	defer k.working.Unlock()
 	found, err := k.renewFiles()
 	k.askMembers(ctx)
-	if k.seen.prune(k.deps.InForce().Platforms, k.deps.Now()) {
+	if k.seen.prune(k.InForce().Platforms, k.Now()) {
 		found = append(found, newFinding(
 			"there are too many platform certificates, so some of those that expire last are not tracked",
 			"平台证书过多，最晚到期的部分证书未被跟踪", "",
@@ -160,7 +160,7 @@ func (k *Keeper) CatchUp(ctx context.Context) error {
 	before := *k.findings.Swap(&found)
 	for _, f := range found {
 		if !slices.ContainsFunc(before, func(old admin.Finding) bool { return old.What == f.What }) {
-			k.deps.Logger.WarnContext(ctx, "failed to maintain the certificates; retrying", slog.String("reason", f.What.EN),
+			k.Logger.WarnContext(ctx, "failed to maintain the certificates; retrying", slog.String("reason", f.What.EN),
 				slog.String("seen", f.Seen), slog.String("fix", f.Fix.EN))
 		}
 	}
@@ -178,7 +178,7 @@ func newFinding(en, zh, seen, fixEN, fixZH string) admin.Finding {
 
 // findIssuer returns the encrypted online CAs of the state. They are empty if the region has none.
 func (k *Keeper) findIssuer() access.SealedSecret {
-	if u := k.deps.InForce().Upkeep; u != nil {
+	if u := k.InForce().Upkeep; u != nil {
 		return u.Issuer
 	}
 	return access.SealedSecret{}
@@ -192,7 +192,7 @@ func (k *Keeper) openIssuer(s access.SealedSecret) (*tlsca.Issuer, error) {
 	if o := k.opened.Load(); o != nil && bytes.Equal(o.sealed, s.Sealed) {
 		return &o.Issuer, nil
 	}
-	issuer, err := tlsca.OpenIssuer(k.deps.Ring, s.Key, s.Sealed)
+	issuer, err := tlsca.OpenIssuer(k.Ring, s.Key, s.Sealed)
 	if err != nil {
 		return nil, err
 	}
@@ -202,8 +202,8 @@ func (k *Keeper) openIssuer(s access.SealedSecret) (*tlsca.Issuer, error) {
 
 // Expiries lists the online CAs, their roots, and the platform certificates that expire first.
 func (k *Keeper) Expiries() []trust.Expiry {
-	inForce := k.deps.InForce()
-	all := k.seen.listExpiries(inForce, k.deps.Now())
+	inForce := k.InForce()
+	all := k.seen.listExpiries(inForce, k.Now())
 	issuer, _ := k.openIssuer(k.findIssuer()) // A failure is a finding.
 	if issuer == nil {
 		return all
@@ -225,7 +225,7 @@ func (k *Keeper) Expiries() []trust.Expiry {
 // them. The caller holds working.
 func (k *Keeper) findNewest() issuerCopy {
 	// The position is read first, so that it is not ahead of the CAs.
-	c := issuerCopy{Index: k.deps.Log.Status().AppliedIndex, Generation: k.deps.InForce().History.Generation}
+	c := issuerCopy{Index: k.Log.Status().AppliedIndex, Generation: k.InForce().History.Generation}
 	if cmp.Or(cmp.Compare(c.Generation, k.copied.Generation), cmp.Compare(c.Index, k.copied.Index)) < 0 {
 		return k.copied
 	}
@@ -236,12 +236,12 @@ func (k *Keeper) findNewest() issuerCopy {
 // store writes the files that have changed. The caller holds working.
 func (k *Keeper) store() error {
 	if c := k.findNewest(); !bytes.Equal(c.Sealed, k.copied.Sealed) {
-		if err := writeJSON(k.deps.DataDir, issuerFile, c); err != nil {
+		if err := writeJSON(k.DataDir, issuerFile, c); err != nil {
 			return err
 		}
 		k.copied = c
 	}
-	return k.seen.store(k.deps.DataDir)
+	return k.seen.store(k.DataDir)
 }
 
 // readJSON accepts a missing file.

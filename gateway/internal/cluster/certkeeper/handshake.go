@@ -59,9 +59,9 @@ func (k *Keeper) reportHandshake(listener string, from net.Addr, err error) {
 		return
 	}
 	k.rejected.WithLabelValues(listener, reason).Inc()
-	if leaf != nil && k.reports.take(subjectOf(leaf), k.deps.Now()) { // The audit writer also logs the event.
+	if leaf != nil && k.reports.take(subjectOf(leaf), k.Now()) { // The audit writer also logs the event.
 		host, _, _ := net.SplitHostPort(from.String())
-		k.deps.Audit("tls_rejected", slog.String("subject", subjectOf(leaf)), slog.String("reason", reason),
+		k.Audit("tls_rejected", slog.String("subject", subjectOf(leaf)), slog.String("reason", reason),
 			slog.Time("not_after", leaf.NotAfter), slog.String("listener", listener), slog.String("from", host))
 	}
 }
@@ -73,7 +73,7 @@ func (k *Keeper) explainHandshake(err error) (string, *x509.Certificate) {
 	switch {
 	case isBad && len(bad.UnverifiedCertificates) > 0:
 		leaf := bad.UnverifiedCertificates[0]
-		switch now := k.deps.Now(); {
+		switch now := k.Now(); {
 		case now.After(leaf.NotAfter):
 			return "expired", leaf
 		case now.Before(leaf.NotBefore):

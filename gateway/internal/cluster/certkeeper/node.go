@@ -16,6 +16,7 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/formats/tlsca"
+	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/textfile"
 )
 
@@ -23,9 +24,9 @@ var errForeign = errors.New("the certificate is not from the root of the online 
 
 // mayRenew reports whether the node is a member, and has no reason to doubt its clock.
 func (k *Keeper) mayRenew() bool {
-	s := k.deps.Log.Status()
+	s := k.Log.Status()
 	return slices.Contains(s.Peers, s.ID) && s.Refused != "clock_jump" && s.ClockOffset.Abs() <= consensus.ClockJumpMax &&
-		!k.deps.DoubtsClock()
+		!k.DoubtsClock()
 }
 
 // renewFiles renews each file that is due. The caller holds working.
@@ -39,13 +40,12 @@ func (k *Keeper) renewFiles() ([]admin.Finding, error) {
 		return nil, nil
 	}
 	var found []admin.Finding
-	for _, file := range slices.Compact(slices.Sorted(slices.Values(
-		append([]string{k.deps.PeerFile}, k.deps.OtherFiles...)))) {
+	for _, file := range lists.Distinct(append([]string{k.PeerFile}, k.OtherFiles...)) {
 		if file == "" {
 			continue
 		}
 		switch failed := k.renewFile(issuer.Nodes, file); {
-		case errors.Is(failed, errForeign) && file == k.deps.PeerFile:
+		case errors.Is(failed, errForeign) && file == k.PeerFile:
 			found = append(found, newFinding(
 				"the node's certificate is not from the region's root CA, so it is not renewed automatically",
 				"节点证书不是本区根 CA 签发的，因此不会自动换发", file,
@@ -95,7 +95,7 @@ func (k *Keeper) renewFile(ca tlsca.CA, file string) error {
 	if !ca.HasIssued(chain) {
 		return errForeign
 	}
-	now := k.deps.Now()
+	now := k.Now()
 	reason := findReason(ca, chain, now)
 	if reason == "" {
 		return nil
@@ -110,7 +110,7 @@ func (k *Keeper) renewFile(ca tlsca.CA, file string) error {
 	if err = replaceCertificates(file, old, text); err != nil {
 		return err
 	}
-	k.deps.Audit("node_certificate_renewed", slog.String("object", file), slog.String("reason", reason),
+	k.Audit("node_certificate_renewed", slog.String("object", file), slog.String("reason", reason),
 		slog.Time("not_after", chain[0].NotAfter))
 	return nil
 }

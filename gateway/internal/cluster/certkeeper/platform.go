@@ -57,9 +57,9 @@ func (k *Keeper) Renew(keyID string, chain []*x509.Certificate) (client.Platform
 	if err != nil {
 		return client.PlatformCertificate{}, err
 	}
-	ca, leaf, key, now := issuer.Platforms, chain[0], k.deps.InForce().Platforms[keyID], k.deps.Now()
+	ca, leaf, key, now := issuer.Platforms, chain[0], k.InForce().Platforms[keyID], k.Now()
 	if key == nil || !key.IsUsable(now) || !isOwner(key, leaf) || now.After(leaf.NotAfter) || !ca.HasIssued(chain) {
-		k.deps.Audit("platform_certificate_refused", slog.String("key", keyID), slog.String("subject", subjectOf(leaf)))
+		k.Audit("platform_certificate_refused", slog.String("key", keyID), slog.String("subject", subjectOf(leaf)))
 		return client.PlatformCertificate{}, refuse(code.Forbidden,
 			"The region renews only a valid certificate of its own CA that belongs to the signing key. "+
 				"Ask the regional agency for a new one.",
@@ -70,7 +70,7 @@ func (k *Keeper) Renew(keyID string, chain []*x509.Certificate) (client.Platform
 	}
 	out, err := k.issue(issuer, keyID, func() ([]byte, error) { return ca.Renew(leaf, now) })
 	if out.Renewed = err == nil; out.Renewed {
-		k.deps.Audit("platform_certificate_renewed", slog.String("key", keyID), slog.String("subject", subjectOf(leaf)),
+		k.Audit("platform_certificate_renewed", slog.String("key", keyID), slog.String("subject", subjectOf(leaf)),
 			slog.String("not_after", out.NotAfter))
 	}
 	return out, err
@@ -83,7 +83,7 @@ func (k *Keeper) Issue(keyID string, public []byte) (client.PlatformCertificate,
 	if err != nil {
 		return client.PlatformCertificate{}, err
 	}
-	key, now := k.deps.InForce().Platforms[keyID], k.deps.Now()
+	key, now := k.InForce().Platforms[keyID], k.Now()
 	form := &x509.Certificate{Subject: pkix.Name{CommonName: keyID}, RawSubjectPublicKeyInfo: public}
 	switch {
 	case key == nil || key.CertDigest == "" || !isOwner(key, form):
@@ -105,7 +105,7 @@ func (k *Keeper) issue(i *tlsca.Issuer, keyID string, sign func() ([]byte, error
 		return none, refuse(code.NoLeader, "This node is not a member, or its clock may be wrong. Use another node.",
 			"本节点不是集群成员，或其时钟可能有误。请改用其他节点。")
 	}
-	if !k.issues.take(keyID, k.deps.Now()) {
+	if !k.issues.take(keyID, k.Now()) {
 		return none, refuse(code.RateLimited, "This key has received too many certificates. Retry in an hour.",
 			"该密钥领取证书的次数过多。请一小时后重试。")
 	}
@@ -123,7 +123,7 @@ func (k *Keeper) issue(i *tlsca.Issuer, keyID string, sign func() ([]byte, error
 
 // describe adds the nodes' root, and the other CAs that the nodes trust while operators replace it.
 func (k *Keeper) describe(i *tlsca.Issuer, chain []*x509.Certificate) client.PlatformCertificate {
-	trusted, _ := textfile.Read(k.deps.CAFile, textfile.SmallMax) // The node reports a bad file.
+	trusted, _ := textfile.Read(k.CAFile, textfile.SmallMax) // The node reports a bad file.
 	roots, _ := tlsca.ParseChain(bytes.Join([][]byte{i.Nodes.Root, trusted}, []byte("\n")))
 	return client.PlatformCertificate{
 		Certificate: encodeOnce(chain), CA: encodeOnce(roots), NotAfter: client.FormatTime(chain[0].NotAfter),

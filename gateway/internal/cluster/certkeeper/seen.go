@@ -75,7 +75,7 @@ func newSeenList() *seenList {
 
 // NoteUse records that an authenticated request has presented a certificate. It is cheap enough for every request.
 func (k *Keeper) NoteUse(keyID string, leaf *x509.Certificate) {
-	s, id, now := k.seen, identify(keyID, leaf), k.deps.Now().Unix()
+	s, id, now := k.seen, identify(keyID, leaf), k.Now().Unix()
 	anyKey := certificateID{Digest: id.Digest, Until: id.Until}
 	s.mu.RLock()
 	r, noted := s.records[id], s.noted[anyKey]
@@ -252,16 +252,16 @@ func (k *Keeper) Answer() []byte {
 
 // askMembers skips a member that is unavailable or older. The status reports those.
 func (k *Keeper) askMembers(ctx context.Context) {
-	if lead, _ := k.deps.Log.Leadership(); !k.deps.ChecksPlatforms || lead.LeaderID == "" {
+	if lead, _ := k.Log.Leadership(); !k.ChecksPlatforms || lead.LeaderID == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, askMax)
 	defer cancel()
 	var asking sync.WaitGroup
-	for _, m := range k.deps.Log.Members() {
+	for _, m := range k.Log.Members() {
 		asking.Go(func() {
 			var theirs []record
-			if text, err := k.deps.Log.AskNode(ctx, m.Addr, []byte(Question)); err == nil &&
+			if text, err := k.Log.AskNode(ctx, m.Addr, []byte(Question)); err == nil &&
 				json.Unmarshal(text, &theirs) == nil {
 				k.seen.merge(theirs)
 			}

@@ -52,9 +52,7 @@ func (g *Guard) askPeers(ctx context.Context, asking *sync.WaitGroup, s *survey,
 	stored, _ := leader.ReadOwnState(g.Log, g.Ledger, ledger.View.Inbox) // without it, the topic is read from its start
 	readers, asked := map[federation.Lane]*topicReader{}, 0
 	for _, peer := range g.choosePeers(in.Peers()) {
-		link, err := leader.ReadOwnState(g.Log, g.Ledger, func(v ledger.View) (ledger.LinkRecord, error) {
-			return v.Link(peer)
-		})
+		link, err := leader.FindInOwnState(g.Log, g.Ledger, ledger.View.Link, peer)
 		if err != nil {
 			continue
 		}

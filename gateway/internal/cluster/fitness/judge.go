@@ -13,6 +13,7 @@ import (
 	"gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/threshold"
 )
 
@@ -127,7 +128,7 @@ func Merge(all []admin.Finding) []admin.Finding {
 		var parts []string
 		for _, seen := range details[group] {
 			group.Seen = seen
-			names := strings.Join(slices.Compact(slices.Sorted(slices.Values(nodes[group]))), ", ")
+			names := strings.Join(lists.Distinct(nodes[group]), ", ")
 			parts = append(parts, strings.Trim(names+": "+seen, ":, "))
 		}
 		out[i].Seen = strings.Join(parts, "; ")

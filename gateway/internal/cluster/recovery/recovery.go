@@ -110,9 +110,7 @@ func (r *Rebuilder) Run(ctx context.Context) error {
 func (r *Rebuilder) rebuildFrom(
 	ctx context.Context, history *ledger.History, region federation.Region, slot *largeSlot,
 ) {
-	source, err := leader.ReadOwnState(r.Log, r.Ledger, func(v ledger.View) (ledger.Source, error) {
-		return v.Source(region)
-	})
+	source, err := leader.FindInOwnState(r.Log, r.Ledger, ledger.View.Source, region)
 	found := &facts{self: r.Self, ambiguous: map[string]bool{}}
 	found.inherits = r.Ledger.InForce().Format >= ledger.FormatCenter
 	report := &ledger.ReportSource{Generation: history.Generation, Source: region}

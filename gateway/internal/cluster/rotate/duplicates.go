@@ -29,9 +29,7 @@ func (r *Rotator) checkDuplicates(ctx context.Context) error {
 	if c.done || in.Format < ledger.FormatTakeover || in.History.InRecovery() {
 		return nil
 	}
-	page, err := leader.ReadOwnState(r.Log, r.Ledger, func(v ledger.View) (ledger.PermitPage, error) {
-		return v.FindPermitHolders(c.from)
-	})
+	page, err := leader.FindInOwnState(r.Log, r.Ledger, ledger.View.FindPermitHolders, c.from)
 	for i := 0; i < len(page.Holders) && err == nil; i++ {
 		err = r.checkHolder(ctx, string(page.Holders[i].Key), page.Holders[i].Sealed)
 	}
@@ -46,7 +44,7 @@ func (r *Rotator) checkDuplicates(ctx context.Context) error {
 
 // checkHolder raises the alarm if an earlier person has the same document.
 func (r *Rotator) checkHolder(ctx context.Context, no string, sealed []byte) error {
-	owner, err := leader.ReadOwnState(r.Log, r.Ledger, func(v ledger.View) (string, error) { return v.CurrentPerson(no) })
+	owner, err := leader.FindInOwnState(r.Log, r.Ledger, ledger.View.CurrentPerson, no)
 	if err != nil || owner != no { // The record of a replaced number has no money.
 		return err
 	}

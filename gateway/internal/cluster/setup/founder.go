@@ -23,6 +23,7 @@ import (
 	"gongji/gateway/internal/cluster/kit"
 	"gongji/gateway/internal/formats/tlsca"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/internal/bilingual"
 )
@@ -56,11 +57,7 @@ func (r *Prepared) ReleaseFor(p *Plan, at int, now time.Time) (*Release, error) 
 
 // Peers returns the nodes as a configuration lists them.
 func (p *Plan) Peers() []config.Peer {
-	var peers []config.Peer
-	for _, n := range p.Nodes {
-		peers = append(peers, n.Peer())
-	}
-	return peers
+	return lists.Map(p.Nodes, Node.Peer)
 }
 
 // Founder is the first node while it waits. All exported fields are needed.

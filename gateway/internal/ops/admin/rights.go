@@ -10,6 +10,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/serving/api"
+	"gongji/gateway/internal/support/lists"
 )
 
 // Bounds of the platforms that a key works for.
@@ -60,7 +61,7 @@ func parseWorksFor(words []string) ([]string, error) {
 	case slices.Equal(words, []string{client.ForAll}):
 		return []string{access.WorksForAll}, nil
 	}
-	return slices.Compact(slices.Sorted(slices.Values(words))), nil
+	return lists.Distinct(words), nil
 }
 
 // worksFor returns the platforms that a key works for. The flag is set for keys that were registered before this could

@@ -24,6 +24,7 @@ import (
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/vault"
+	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/internal/bilingual"
 )
@@ -236,7 +237,7 @@ func (s *Server) vetoKeys(w http.ResponseWriter, q *http.Request) (any, error) {
 	if r := &u.Renewal; r.Sign != "" && (slices.Contains(in.Keys, r.Sign) || slices.Contains(in.Keys, r.Seal)) {
 		in.Keys = append(in.Keys, r.Sign, r.Seal) // they were generated and stored together
 	}
-	in.Keys = slices.Compact(slices.Sorted(slices.Values(in.Keys)))
+	in.Keys = lists.Distinct(in.Keys)
 	if err = s.checkVeto(u, in.Keys); err != nil {
 		return nil, err
 	}
