@@ -18,6 +18,7 @@ import (
 	"gongji/federation/root"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/textfile"
 )
 
@@ -276,7 +277,7 @@ func findReturningPeers(d *federation.Directory, self federation.Region, codes [
 	for i := range next.Members {
 		next.Members[i].Aliases = nil // the topics come first, and the authority can still name another clearing center
 	}
-	for _, code := range slices.Compact(slices.Sorted(slices.Values(codes))) {
+	for _, code := range lists.Distinct(codes) {
 		switch m, member := d.Member(federation.Region(code)); {
 		case !member:
 			return nil, cli.UsageErrorf("--pair-topics: %q is not a member; check the code / %[1]q 不是成员，请核对代码", code)

@@ -4,7 +4,6 @@ package keycmd
 
 import (
 	"errors"
-	"os"
 
 	"gongji/crypto/hsm"
 	"gongji/crypto/keyfile"
@@ -86,8 +85,7 @@ func (c *keysRestore) Run(p *cli.Program) error {
 			return restoreIntoModule(p, m, raw, backupKEK)
 		})
 	}
-	_, missing := os.Stat(c.Dir)
-	kek, err := c.openOrMake(p, "Key folder passphrase", errors.Is(missing, os.ErrNotExist), "")
+	kek, err := c.openOrMake(p, "Key folder passphrase", cli.IsMissing(c.Dir), "")
 	if err != nil {
 		return err
 	}

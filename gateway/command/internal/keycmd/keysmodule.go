@@ -77,7 +77,8 @@ func (f KeeperFlags) WithKeys(p *cli.Program, work func(crypto.KeyKeeper) error)
 	})
 }
 
-func listKeyIDs(ring crypto.KeyKeeper) ([]string, error) {
+// ListKeyIDs returns the IDs of the keys of all purposes.
+func ListKeyIDs(ring crypto.KeyKeeper) ([]string, error) {
 	var all []string
 	for _, use := range rotate.KeyUses() {
 		ids, err := ring.IDs(use)
@@ -141,7 +142,7 @@ func restoreIntoModule(p *cli.Program, m *hsm.Client, raw []byte, kek *keyfile.K
 	if done.Added, err = m.CopyIn(keys.Copied, keys.Secret); err != nil {
 		return explainCopyIn(err)
 	}
-	present, err := listKeyIDs(m)
+	present, err := ListKeyIDs(m)
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ type NodeKeys interface {
 
 // RequireNoOtherKeys keeps the keys of another region, or of a forged kit, from becoming this region's.
 func RequireNoOtherKeys(ring crypto.KeyKeeper, own []string) error {
-	ids, err := listKeyIDs(ring)
+	ids, err := ListKeyIDs(ring)
 	if ids = omitIDs(ids, own); len(ids) > 0 {
 		return cli.RefuseWith("the key module already has other keys, such as %s: start it with an empty key folder",
 			"密钥模块中已有其他密钥（如 %s）：请用空的密钥目录启动该模块", ids[0])
@@ -45,7 +45,7 @@ func StoreKeys(p *cli.Program, ring NodeKeys, r *setup.Release) error {
 		return err
 	}
 	_, err = ring.CopyIn(keys.Copied, keys.Secret)
-	stored, unlisted := listKeyIDs(ring)
+	stored, unlisted := ListKeyIDs(ring)
 	lacking := omitIDs(contents.Keys, stored)
 	switch names := strings.Join(lacking, " "); {
 	case unlisted != nil || names == "":

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io/fs"
 	"os"
 	"strings"
 	"time"
@@ -163,7 +162,7 @@ type backupSource struct {
 
 // loadOptionalConfig returns the zero value if --from is given, and the file has the default name and does not exist.
 func (s backupSource) loadOptionalConfig() (config.Config, error) {
-	if _, err := os.Stat(s.Config); errors.Is(err, fs.ErrNotExist) && s.From != nil && s.Config == "gateway.yaml" {
+	if cli.IsMissing(s.Config) && s.From != nil && s.Config == "gateway.yaml" {
 		return config.Config{}, nil
 	}
 	return config.Load(s.Config)

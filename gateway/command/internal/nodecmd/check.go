@@ -30,6 +30,7 @@ import (
 	"gongji/gateway/internal/formats/rulebook"
 	"gongji/gateway/internal/ops/admin"
 	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/trust"
 	"gongji/internal/bilingual"
 )
@@ -237,10 +238,7 @@ func (c *Checker) checkOfficers() finding.Finding {
 	for _, f := range tokens.Findings(c.p.Now()) { // None of them stops the node.
 		c.Report(f.Step, finding.Warn(f.What.EN, f.What.ZH).Show(f.Seen).Fix(f.Fix.EN, f.Fix.ZH))
 	}
-	names := make([]string, len(officers))
-	for i, o := range officers {
-		names[i] = o.Registration.Name
-	}
+	names := lists.Map(officers, func(o wire.Enrollment) string { return o.Registration.Name })
 	return finding.Pass("initial security officers", "首批安全管理员").Show(strings.Join(names, ", "))
 }
 

@@ -72,7 +72,7 @@ func (k *coreCheck) Run(ctx context.Context, p *cli.Program) error {
 		},
 		Progress: func(number, of int, promise corecheck.Text, v corecheck.Verdict) {
 			if v != "" {
-				p.Warn("%2d/%d %-12s %s\n", number, of, v, p.Err.SayBoth(admin.Words{ZH: promise.ZH, EN: promise.EN}))
+				p.Warn("%2d/%d %-12s %s\n", number, of, v, p.Err.SayBoth(admin.Words(promise)))
 			}
 		},
 	})
@@ -95,7 +95,7 @@ func (k *coreCheck) writeReport(p *cli.Program, report corecheck.Report) error {
 		}
 	}
 	for _, broken := range report.Of(corecheck.Broken) {
-		said := fmt.Sprintf("✗ %s: %s\n", broken.ID, p.Out.SayBoth(admin.Words{ZH: broken.Text.ZH, EN: broken.Text.EN}))
+		said := fmt.Sprintf("✗ %s: %s\n", broken.ID, p.Out.SayBoth(admin.Words(broken.Text)))
 		if broken.Seen != nil {
 			seen := admin.Words{ZH: p.Out.SayJoined(broken.Seen.ZH), EN: p.Out.SayJoined(broken.Seen.EN)}
 			said += fmt.Sprintf("  %s\n", p.Out.SayBoth(seen))

@@ -18,12 +18,13 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/command/internal/keycmd"
 	"gongji/gateway/config"
 	backups "gongji/gateway/internal/cluster/backup"
-	"gongji/gateway/internal/cluster/rotate"
 	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/scratch"
 )
 
@@ -45,16 +46,11 @@ type keyCheck struct {
 func (k *keyCheck) readRing(p *cli.Program, c config.Config) {
 	k.keys = map[string][]byte{}
 	err := (&Checker{findingPrinter: findingPrinter{p: p}, conf: c}).withKeys(func(ring crypto.KeyKeeper) error {
-		for _, use := range rotate.KeyUses() {
-			ids, failed := ring.IDs(use)
-			if failed != nil {
-				return failed
-			}
-			for _, id := range ids {
-				k.keys[id], _ = ring.Public(id) // a key at rest has none
-			}
+		ids, failed := keycmd.ListKeyIDs(ring)
+		for _, id := range ids {
+			k.keys[id], _ = ring.Public(id) // a key at rest has none
 		}
-		return nil
+		return failed
 	})
 	if err == nil && len(k.keys) == 0 {
 		err = crypto.ErrNoKey
@@ -103,7 +99,7 @@ func (k *keyCheck) listMissingAtRest() []string {
 	if in.Upkeep != nil {
 		ids = append(ids, in.Upkeep.Issuer.Key)
 	}
-	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(ids))), func(id string) bool {
+	return slices.DeleteFunc(lists.Distinct(ids), func(id string) bool {
 		_, found := k.keys[id]
 		return found || id == ""
 	})

@@ -33,6 +33,7 @@ import (
 	"gongji/gateway/command/internal/nodecmd"
 	"gongji/gateway/command/internal/operate"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/cluster/setup"
 	"gongji/gateway/internal/formats/peoplefile"
 	"gongji/gateway/internal/formats/rulebook"
 	"gongji/gateway/internal/formats/spreadsheet"
@@ -81,11 +82,6 @@ func (n nodePlan) URL(addr string) string {
 	return "https://" + addr
 }
 
-func listenersAt(host string, port int) config.Listen {
-	at := func(offset int) string { return net.JoinHostPort(host, strconv.Itoa(port+offset)) }
-	return config.Listen{API: at(0), Admin: at(1), Peer: at(2)}
-}
-
 func isHost(host string) bool {
 	if ip := net.ParseIP(host); ip != nil {
 		return !ip.IsUnspecified()
@@ -107,11 +103,9 @@ func (c *regionInit) planNodes() ([]nodePlan, error) {
 		if err != nil {
 			return nil, err
 		}
-		port := c.Port + portsPerNode*onHost[host]
-		n := nodePlan{ID: id, Host: host, Listen: listenersAt(host, port), Reach: listenersAt(host, port)}
-		if n.Local = host == "localhost" || net.ParseIP(host).IsLoopback(); !n.Local && net.ParseIP(host) == nil {
-			n.Listen = listenersAt("", port) // many systems resolve their own name to loopback
-		}
+		at := setup.Node{Host: host, Port: c.Port + portsPerNode*onHost[host]}
+		n := nodePlan{ID: id, Host: host, Listen: at.Listen(), Reach: at.Reach()}
+		n.Local = host == "localhost" || net.ParseIP(host).IsLoopback()
 		if nodes = append(nodes, n); n.Local != nodes[0].Local {
 			return nil, cli.RefuseWith("other machines cannot reach a node on a loopback address: specify its host",
 				"其他机器无法访问回环地址上的节点：请指定其主机")

@@ -33,6 +33,7 @@ import (
 	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/serving/api"
+	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/trust"
 	"gongji/internal/bilingual"
@@ -243,10 +244,7 @@ func (f *regionFile) readPlatforms(plan *setup.Plan, c *config.Config) error {
 		if err != nil {
 			return err
 		}
-		roles := make([]api.Role, len(e.Roles))
-		for i, role := range e.Roles {
-			roles[i] = api.Role(role)
-		}
+		roles := lists.Map(e.Roles, func(role string) api.Role { return api.Role(role) })
 		if !api.ValidRoles(roles) {
 			return cli.RefuseWith("%s: choose roles from all, read, payments, grants, refunds, statements and supervision",
 				"%s：roles 请从 all、read、payments、grants、refunds、statements 和 supervision 中选择", e.Request)
