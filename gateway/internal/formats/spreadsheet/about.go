@@ -158,7 +158,7 @@ func (a *About) Summary() string {
 	if a.Sheet != "" {
 		source = "sheet / 工作表 " + quoteName(a.Sheet)
 	}
-	_, _ = fmt.Fprintf(&b, "%s %s, header in row %[3]d / 表头在第%[3]d行\n", a.Format, source, a.HeaderRow)
+	fmt.Fprintf(&b, "%s %s, header in row %[3]d / 表头在第%[3]d行\n", a.Format, source, a.HeaderRow)
 	for _, line := range [][2]string{
 		{"sheets not used / 未使用的工作表", formatList(a.UnusedSheets, len(a.UnusedSheets), false)},
 		{"columns used / 已使用的列", formatList(a.Columns, len(a.Columns), false)},
@@ -172,21 +172,21 @@ func (a *About) Summary() string {
 		{"rows with an amount in red, read as positive / 金额为红色、按正数读取的行", a.Red.String()},
 	} {
 		if line[1] != "" {
-			_, _ = fmt.Fprintf(&b, "%s: %s\n", line[0], line[1])
+			fmt.Fprintf(&b, "%s: %s\n", line[0], line[1])
 		}
 	}
 	if len(a.Skipped) > 0 {
-		_, _ = fmt.Fprintf(&b, "skipped titles and columns (value ×rows) / 已跳过的标题和列（取值 ×行数）:\n  %s\n",
+		fmt.Fprintf(&b, "skipped titles and columns (value ×rows) / 已跳过的标题和列（取值 ×行数）:\n  %s\n",
 			strings.Join(a.Skipped, "\n  "))
 	}
 	if len(a.quotes) > 0 {
 		b.WriteString("remarks and notes that had no effect, please check / 以下备注和说明未影响处理，请核对:\n")
 	}
 	for _, q := range a.quotes {
-		_, _ = fmt.Fprintf(&b, "  %s, rows / 行: %s\n", q.text, q.rows.String())
+		fmt.Fprintf(&b, "  %s, rows / 行: %s\n", q.text, q.rows.String())
 	}
 	if a.unquoted.Count > 0 {
-		_, _ = fmt.Fprintf(&b, "  others / 其他, rows / 行: %s\n", a.unquoted.String())
+		fmt.Fprintf(&b, "  others / 其他, rows / 行: %s\n", a.unquoted.String())
 	}
 	return b.String()
 }

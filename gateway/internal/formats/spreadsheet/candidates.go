@@ -51,7 +51,7 @@ func (r Row) findCandidates(c Cell, today date.Date) []*usedColumn {
 			return !isNumber || err == nil && amount == 0 && u.resemblance(c.Heading) == 0
 		}
 		code := u.codes.find(c.Text)
-		return code == nil || code == u.codes[normalize(u.Default)]
+		return code == nil || code == u.defaultCode()
 	})
 }
 

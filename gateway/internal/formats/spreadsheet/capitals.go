@@ -45,7 +45,7 @@ func parseCapitals(text string) money.Amount {
 // capitalCells returns the amounts in capital numerals of a total. Each counts for the column of amounts that it is in,
 // or else for the first one.
 func (t *Table) capitalCells(raw rawRow) []Cell {
-	first := slices.IndexFunc(t.layout.used, func(u *usedColumn) bool { return u.Kind == Amounts && u.at >= 0 })
+	first := slices.IndexFunc(t.layout.used, (*usedColumn).hasAmounts)
 	var cells []Cell
 	for at, c := range raw.cells {
 		text := capitalAmount.FindString(c.text)

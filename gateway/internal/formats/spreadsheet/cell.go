@@ -271,9 +271,8 @@ func (c Cell) checkIdentifier() error {
 		return c.Refuse(bilingual.Text{
 			EN: "a spreadsheet has turned the number into a date or an amount", ZH: "表格软件已把号码变成日期或金额的形式",
 		},
-			bilingual.Text{
-				EN: fixDigits().EN + "; if it is right, put an apostrophe (') before it", ZH: fixDigits().ZH + "；如无误，请在前面加半角单引号（'）",
-			})
+			bilingual.Format("%s; if it is right, put an apostrophe (') before it",
+				"%s；如无误，请在前面加半角单引号（'）", fixDigits()))
 	case len(c.Text) <= exactDigits || !isDigits(c.Text):
 	case !endsInRoundedZeros(c.Text):
 		c.column.hasExact = true

@@ -92,9 +92,8 @@ func openSheets(b book, o Options, others *otherSheets) ([]*Table, error) {
 		}
 	}
 	if len(tables) == 0 {
-		list := strings.Join(names, ", ")
-		return nil, fileError("it has no such sheet: use --sheet with one of "+list,
-			"没有这个工作表：请用 --sheet 指定其一："+list)
+		return nil, fileError("it has no such sheet: use --sheet with one of %s",
+			"没有这个工作表：请用 --sheet 指定其一：%s", strings.Join(names, ", "))
 	}
 	return tables, nil
 }
@@ -109,7 +108,7 @@ func chooseTable(tables []*Table, o Options, all []sheetEntry) (*Table, error) {
 			return decideSheet(o.Mapping.Sheets, t.about.Sheet, all) != mapping.Read
 		})
 		if len(tables) == 0 {
-			return nil, changedError("there is no sheet "+quoteName(d.Key), "没有工作表"+quoteName(d.Key))
+			return nil, changedError("there is no sheet %s", "没有工作表%s", quoteName(d.Key))
 		}
 	}
 	best := slices.MaxFunc(tables, func(x, y *Table) int { return x.rank() - y.rank() })
@@ -140,14 +139,14 @@ func (t *Table) checkSheet(s sheet) error {
 		}
 	}
 	if s.mayStrike {
-		return fileError("conditional formatting can strike through rows of sheet "+name+
-			": delete the rows that should not be processed, and clear the rule",
-			"工作表"+name+"的条件格式会给部分行加删除线：请删除不应处理的行，并清除该规则")
+		return fileError("conditional formatting can strike through rows of sheet %s: "+
+			"delete the rows that should not be processed, and clear the rule",
+			"工作表%s的条件格式会给部分行加删除线：请删除不应处理的行，并清除该规则", name)
 	}
 	for i, text := range append(slices.Clip(s.notes), t.about.Sheet) {
 		if e := t.judgeNote(text, i == len(s.notes)); e != nil {
-			return t.doubt(fileError("in the name, a text box or the page header of sheet "+name+", "+e.Reason.EN+": "+e.Fix.EN,
-				"工作表"+name+"的名称、文本框或页眉页脚中，"+e.Reason.ZH+"："+e.Fix.ZH), e.Question)
+			return t.doubt(fileError("in the name, a text box or the page header of sheet %s, %s: %s",
+				"工作表%s的名称、文本框或页眉页脚中，%s：%s", name, e.Reason, e.Fix), e.Question)
 		}
 	}
 	return nil
@@ -159,14 +158,13 @@ func (t *Table) checkOtherSheet(other *Table) error {
 	if other.hasListLike(t) {
 		return &DoubtError{
 			Questions: []*mapping.Question{askSheet(t.about.Sheet, other.about.Sheet)}, Mapping: t.options.Mapping.Clone(),
-			cause: fileError("several sheets have a list, "+a+" and "+b+": read one at a time with --sheet NAME",
-				"有多个工作表包含数据（"+a+"、"+b+"）：请用 --sheet 名称 逐个读取"),
+			cause: fileError("several sheets have a list, %s and %s: read one at a time with --sheet NAME",
+				"有多个工作表包含数据（%s、%s）：请用 --sheet 名称 逐个读取", a, b),
 		}
 	}
 	if e := t.judgeUnit(other.otherUnit.name); e != nil {
-		where := strconv.Itoa(other.otherUnit.row)
-		return t.doubt(fileError("row "+where+" of sheet "+b+" gives the unit "+other.otherUnit.name+": "+e.Fix.EN,
-			"工作表"+b+"第"+where+"行注明单位为"+other.otherUnit.name+"："+e.Fix.ZH), e.Question)
+		return t.doubt(fileError("row %d of sheet %s gives the unit %s: %s", "工作表%[2]s第%[1]d行注明单位为%[3]s：%[4]s",
+			other.otherUnit.row, b, other.otherUnit.name, e.Fix), e.Question)
 	}
 	return nil
 }

@@ -79,7 +79,7 @@ func (r Row) code(u *usedColumn) (*Code, bool) {
 	if c := r.Cell(u.Name); !c.Empty() {
 		return c.column.findCode(c.Text), false
 	}
-	return u.codes[normalize(u.Default)], true
+	return u.defaultCode(), true
 }
 
 // findCode returns the code that the mapping or the dictionary has for a word, or nil.
@@ -116,7 +116,7 @@ func (r Row) CodeOf(name, word string) (string, error) {
 	if word != "" && cell.column != nil {
 		code = cell.column.findCode(word)
 	} else if u.Default != "" {
-		code = u.codes[normalize(u.Default)]
+		code = u.defaultCode()
 	}
 	if code != nil {
 		return code.Value, nil

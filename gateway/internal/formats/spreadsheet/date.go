@@ -86,11 +86,8 @@ func parseYearFirst(text string) date.Date {
 // serialDate converts a workbook's count of days. It returns 0 if the cell has no such number.
 func (c Cell) serialDate() date.Date {
 	const serialMax = 3_000_000 // beyond the year 9999
-	if !storedForm.MatchString(c.Text) {
-		return 0
-	}
-	serial, err := decimal.NewFromString(c.Text)
-	if err != nil || serial.IsNegative() || serial.GreaterThan(decimal.NewFromInt(serialMax)) {
+	serial, ok := parseStored(c.Text)
+	if !ok || serial.IsNegative() || serial.GreaterThan(decimal.NewFromInt(serialMax)) {
 		return 0
 	}
 	epoch := "1899-12-30"

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"gongji/gateway/internal/formats/mapping"
+	"gongji/internal/bilingual"
 )
 
 // dailyPart is a date, a time or a count, which changes from one file to the next.
@@ -200,20 +201,21 @@ func compareHeaders(saved, now []string) error {
 	added := at < len(now) && !has(saved[at:], now[at])
 	switch letters := columnLetters(at); {
 	case removed && added:
-		old, name := quoteName(saved[at]), quoteName(now[at])
-		return changedError("column "+letters+" was "+old+" and is now "+name, letters+"列由"+old+"变为"+name)
+		return changedError("column %s was %s and is now %s", "%s列由%s变为%s",
+			letters, quoteName(saved[at]), quoteName(now[at]))
 	case removed:
-		return changedError("column "+quoteName(saved[at])+" was removed", "缺少"+quoteName(saved[at])+"列")
+		return changedError("column %s was removed", "缺少%s列", quoteName(saved[at]))
 	case added:
-		return changedError("column "+quoteName(now[at])+" was added", "新增了"+quoteName(now[at])+"列")
+		return changedError("column %s was added", "新增了%s列", quoteName(now[at]))
 	default:
-		return changedError("column "+quoteName(now[at])+" has moved to "+letters, quoteName(now[at])+"列已移至"+letters+"列")
+		return changedError("column %s has moved to %s", "%s列已移至%s列", quoteName(now[at]), letters)
 	}
 }
 
-func changedError(en, zh string) error {
-	return fileError("the layout differs from the mapping: "+en+"; check the file, and if the change is intended, "+
-		"use --save-mapping without --mapping", "版式与映射不符："+zh+"；请核对文件，如确需变更，请去掉 --mapping 并用 --save-mapping 重新保存")
+func changedError(en, zh string, args ...any) error {
+	return fileError("the layout differs from the mapping: %s; check the file, and if the change is intended, "+
+		"use --save-mapping without --mapping", "版式与映射不符：%s；请核对文件，如确需变更，请去掉 --mapping 并用 --save-mapping 重新保存",
+		bilingual.Format(en, zh, args...))
 }
 
 // isLeftOut reports whether the mapping skips the row because of one of its values.

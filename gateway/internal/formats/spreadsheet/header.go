@@ -5,7 +5,6 @@ package spreadsheet
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"regexp"
 	"slices"
@@ -98,8 +97,8 @@ func (r rawRow) hasOnlyWords(next *rawRow) bool {
 func (t *Table) checkIgnored() error {
 	for _, name := range t.options.Ignore {
 		if !slices.ContainsFunc(t.layout.columns, func(c column) bool { return c.isNamed(name) }) {
-			return fileError("--ignore-column "+quoteName(name)+" matches no column heading or column letter",
-				"--ignore-column "+quoteName(name)+" 不是表头中的列名或列号")
+			return fileError("--ignore-column %s matches no column heading or column letter",
+				"--ignore-column %s 不是表头中的列名或列号", quoteName(name))
 		}
 	}
 	return nil
@@ -174,17 +173,15 @@ func (t *Table) checkTwins(u *usedColumn) error {
 		if second.index >= 0 && second.heading != first.heading && u.Kind == Identifier && !hasRepeats(own) {
 			proposed = mapping.Ignore
 		}
-		both := bilingual.Format(
+		both := fileError(
 			"columns %s and %s are both %s: choose one with a mapping, or move a second list below the first",
 			"%s列和%s列都是%s：请用映射选择其一；如为并排的两份名单，请上下排列", first.letters, second.letters, u.title())
-		return t.doubt(fileError(both.EN, both.ZH), t.layout.askColumn(second, proposed, u))
+		return t.doubt(both, t.layout.askColumn(second, proposed, u))
 	}
 	return nil
 }
 
-func hasRepeats(values []string) bool {
-	return len(lists.Distinct(values)) < len(values)
-}
+func hasRepeats(values []string) bool { return len(lists.Distinct(values)) < len(values) }
 
 // rank orders the sheets of a workbook by how much they look like the list.
 func (t *Table) rank() int {
@@ -345,11 +342,10 @@ func (l *layout) missingError(row int) error {
 			en, zh = append(en, u.Name), append(zh, append(u.Headings, u.Name)[0])
 		}
 	}
-	where, whereZH := "no header row was found", "没有找到表头"
+	where := bilingual.Text{EN: "no header row was found", ZH: "没有找到表头"}
 	if row > 0 {
-		where, whereZH = fmt.Sprintf("the header in row %d is not complete", row), fmt.Sprintf("第%d行的表头不完整", row)
+		where = bilingual.Format("the header in row %d is not complete", "第%d行的表头不完整", row)
 	}
-	names := strings.Join(zh, "、")
-	return fileError(where+": missing "+strings.Join(en, ", ")+"; map a heading to it, or add the column "+names,
-		whereZH+"：缺少"+names+"；请把某个表头映射为该列，或添加该列")
+	return fileError("%s: missing %s; map a heading to it, or add the column %s",
+		"%s：缺少%[3]s；请把某个表头映射为该列，或添加该列", where, strings.Join(en, ", "), strings.Join(zh, "、"))
 }

@@ -30,6 +30,12 @@ type usedColumn struct {
 
 func (u *usedColumn) isMissing() bool { return u.at < 0 && !u.Optional && u.Default == "" }
 
+// defaultCode returns the code of rows that have none, or nil.
+func (u *usedColumn) defaultCode() *Code { return u.codes[normalize(u.Default)] }
+
+// hasAmounts reports whether this is a column of amounts that the file has.
+func (u *usedColumn) hasAmounts() bool { return u.Kind == Amounts && u.at >= 0 }
+
 // column is a column of the file.
 type column struct {
 	headingMatch
@@ -308,7 +314,7 @@ func (l *layout) isComplete() bool {
 // hasUnit reports whether the headings of all amounts give this unit.
 func (l *layout) hasUnit(unit string) bool {
 	return !slices.ContainsFunc(l.used, func(u *usedColumn) bool {
-		return u.Kind == Amounts && u.at >= 0 && cmp.Or(l.columns[u.at].unit, yuan) != unit
+		return u.hasAmounts() && cmp.Or(l.columns[u.at].unit, yuan) != unit
 	})
 }
 
@@ -329,8 +335,7 @@ func (c *column) rowError(row int, reason, fix bilingual.Text) *RowError {
 }
 
 func (c *column) headingError(row int, reason, fix bilingual.Text) error {
-	text := c.rowError(row, reason, fix).Describe()
-	return fileError(text.EN, text.ZH)
+	return fileError("%s", "%s", c.rowError(row, reason, fix).Describe())
 }
 
 // columnLetters is the name of a column, from 0: A, B, …, AA.

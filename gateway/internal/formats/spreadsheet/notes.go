@@ -154,9 +154,9 @@ func (t *Table) checkStatedUnits() error {
 		switch old := printable(unit); {
 		case isStated, unitShifts[m.Unit] == 0:
 		case t.newUnit != "":
-			return changedError("a note gives the unit "+t.newUnit+" instead of "+old, "说明文字注明的单位由"+old+"变为"+t.newUnit)
+			return changedError("a note gives the unit %s instead of %s", "说明文字注明的单位由%[2]s变为%[1]s", t.newUnit, old)
 		default:
-			return changedError("no note gives the unit "+old+" any more", "已没有说明文字注明单位为"+old)
+			return changedError("no note gives the unit %s any more", "已没有说明文字注明单位为%s", old)
 		}
 	}
 	return nil
@@ -165,7 +165,7 @@ func (t *Table) checkStatedUnits() error {
 // compareDefaults returns a reason if a note mentions another code than the one that a flag gives to all rows.
 func (l *layout) compareDefaults(text string) bilingual.Text {
 	for _, u := range l.coded {
-		own := u.codes[normalize(u.Default)]
+		own := u.defaultCode()
 		if said := u.mentioned(text, own); u.at < 0 && own != nil && said != nil && said != own {
 			return bilingual.Format("a note mentions %s, but --%s says %s", "说明文字提到“%s”，与 --%s %s 不一致",
 				said.Words[0], u.Name, u.Default)
@@ -201,7 +201,7 @@ func (t *Table) compareFlags(c *column) {
 }
 
 func (c *column) contradictsDefault(u *usedColumn) bool {
-	heading, own := normalize(c.heading), u.codes[normalize(u.Default)]
+	heading, own := normalize(c.heading), u.defaultCode()
 	said := cmp.Or(u.mentioned(heading, own), own)
 	switch {
 	case own == nil:

@@ -34,8 +34,7 @@ func (t *Table) doubt(cause error, questions ...*mapping.Question) error {
 
 // doubtFile makes the error of a heading or a note the error of the whole file.
 func (t *Table) doubtFile(e *RowError) error {
-	text := e.Describe()
-	return t.doubt(fileError(text.EN, text.ZH), e.Question)
+	return t.doubt(fileError("%s", "%s", e.Describe()), e.Question)
 }
 
 func (r *RowError) asking(q *mapping.Question) *RowError {
@@ -50,6 +49,12 @@ func newQuestion(text bilingual.Text, section, column, key string) *mapping.Ques
 
 func (c *column) decide(value string) mapping.Decision {
 	return mapping.Decision{Section: mapping.Columns, Key: c.key, Value: value}
+}
+
+// offer adds an answer that decides what the column is, whatever the subject of the question.
+func (c *column) offer(q *mapping.Question, word string, meaning bilingual.Text, value string) {
+	decisions := []mapping.Decision{c.decide(value)}
+	q.Answers = append(q.Answers, mapping.Answer{Word: word, Meaning: meaning, Decisions: decisions})
 }
 
 func (c *column) title() string { return strings.TrimSpace(c.letters + " " + printable(c.heading)) }
@@ -92,10 +97,7 @@ func (l *layout) askColumn(c *column, proposed string, fields ...*usedColumn) *m
 func (l *layout) offerFields(q *mapping.Question, c *column) {
 	for _, u := range l.used {
 		if _, isOffered := q.Find(u.Name); u.at < 0 && !isOffered && c.heading != "" && c.use == nil {
-			q.Answers = append(q.Answers, mapping.Answer{
-				Word: u.Name, Meaning: bilingual.Format("read the column as %s", "把该列作为%s读取", u.title()),
-				Decisions: []mapping.Decision{c.decide(u.Name)},
-			})
+			c.offer(q, u.Name, bilingual.Format("read the column as %s", "把该列作为%s读取", u.title()), u.Name)
 		}
 	}
 }
@@ -112,9 +114,7 @@ func (l *layout) askField(u *usedColumn, rows []readRow) *mapping.Question {
 		if c.use != nil || c.ignored || c.heading == "" {
 			continue
 		}
-		q.Answers = append(q.Answers, mapping.Answer{
-			Word: c.key, Meaning: bilingual.Text{EN: c.title()}, Decisions: []mapping.Decision{c.decide(u.Name)},
-		})
+		c.offer(q, c.key, bilingual.Text{EN: c.title()}, u.Name)
 		switch score := u.fit(c.heading, sample(rows, at)); {
 		case score > best && l.fitsNoOther(u, c.heading, sample(rows, at), score):
 			best, q.Proposed = score, c.key
@@ -187,9 +187,7 @@ func (c *column) askValue(key string, offer func(*mapping.Question)) *mapping.Qu
 		q.Add(mapping.Skip, bilingual.Text{EN: "leave these rows out", ZH: "跳过这些行"})
 	}
 	if c.use == nil {
-		q.Answers = append(q.Answers, mapping.Answer{
-			Word: mapping.Ignore, Meaning: noEffect(), Decisions: []mapping.Decision{c.decide(mapping.Ignore)},
-		})
+		c.offer(q, mapping.Ignore, noEffect(), mapping.Ignore)
 	}
 	if c.asked == nil {
 		c.asked = map[string]*mapping.Question{}

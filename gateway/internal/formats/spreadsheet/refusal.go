@@ -5,7 +5,6 @@ package spreadsheet
 
 import (
 	"errors"
-	"fmt"
 
 	"gongji/gateway/internal/formats/mapping"
 	"gongji/internal/bilingual"
@@ -47,24 +46,24 @@ func (r *RowError) Error() string { return r.Describe().Join() }
 
 // Describe names the place, the cause and the fix.
 func (r *RowError) Describe() bilingual.Text {
-	en, zh := fmt.Sprintf("row %d", r.Row), fmt.Sprintf("第%d行", r.Row)
+	text := bilingual.Format("row %d", "第%d行", r.Row)
 	if r.rows.Count > 1 {
-		en, zh = "rows "+r.rows.String(), "第"+r.rows.String()+"行"
+		text = bilingual.Format("rows %s", "第%s行", r.rows.String())
 	}
 	if r.Column != "" {
-		en, zh = en+", column "+r.Column, zh+r.Column+"列"
+		text = bilingual.Format("%s, column %s", "%s%s列", text, r.Column)
 	}
 	if heading := printable(r.Heading); heading != "" {
-		en, zh = en+" ("+heading+")", zh+"（"+heading+"）"
+		text = bilingual.Format("%s (%s)", "%s（%s）", text, heading)
 	}
-	en, zh = en+": "+r.Reason.EN, zh+"："+r.Reason.ZH
+	text = bilingual.Format("%s: %s", "%s：%s", text, r.Reason)
 	if r.Found.EN != "" {
-		en, zh = en+" (found: "+r.Found.EN+")", zh+"（现为："+r.Found.ZH+"）"
+		text = bilingual.Format("%s (found: %s)", "%s（现为：%s）", text, r.Found)
 	}
 	if r.Fix.EN != "" {
-		en, zh = en+"; "+r.Fix.EN, zh+"；"+r.Fix.ZH
+		text = bilingual.Format("%s; %s", "%s；%s", text, r.Fix)
 	}
-	return bilingual.Text{EN: en, ZH: zh}
+	return text
 }
 
 // RefusalsMax is how many different errors are kept; the others are counted. Nobody reads more in one go.

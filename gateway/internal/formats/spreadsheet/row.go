@@ -267,7 +267,7 @@ func (t *Table) doubtRow(raw rawRow, text string) bool {
 
 func (t *Table) hasAmount(raw rawRow) bool {
 	return slices.ContainsFunc(t.layout.used, func(u *usedColumn) bool {
-		if u.Kind != Amounts || u.at < 0 {
+		if !u.hasAmounts() {
 			return false
 		}
 		_, err := t.layout.makeCell(raw, u.at).SignedAmount()
@@ -350,9 +350,8 @@ func (l *layout) checkShape(raw rawRow) error {
 				return l.columns[at-1].rowError(raw.number, bilingual.Text{
 					EN: "a comma seems to have split the amount", ZH: "金额似被逗号分成了两格",
 				},
-					bilingual.Text{
-						EN: fix.EN + "; if the amount is right, write it with two decimal places", ZH: fix.ZH + "；如金额无误，请写成两位小数",
-					})
+					bilingual.Format("%s; if the amount is right, write it with two decimal places",
+						"%s；如金额无误，请写成两位小数", fix))
 			}
 			fits = false
 		}

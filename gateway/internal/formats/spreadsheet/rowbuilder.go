@@ -5,7 +5,6 @@ package spreadsheet
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	"github.com/xuri/excelize/v2"
 )
@@ -176,7 +175,6 @@ func errTooManyColumns() error {
 }
 
 func errTwoValues(row, column int) error {
-	name := columnLetters(column) + strconv.Itoa(row)
-	return fileError("cell "+name+" stores two different values: check it in a spreadsheet, and save the file again",
-		"单元格"+name+"存有两个不同的值：请用表格软件核对后重新保存")
+	return fileError("cell %s%d stores two different values: check it in a spreadsheet, and save the file again",
+		"单元格%s%d存有两个不同的值：请用表格软件核对后重新保存", columnLetters(column), row)
 }

@@ -173,10 +173,10 @@ func openContent(content *io.SectionReader, file io.Closer, o Options) (*Table, 
 	return t, nil
 }
 
-// fileError is an ErrFile in both languages.
-func fileError(en, zh string) error {
+// fileError is an ErrFile in both languages. The arguments are those of bilingual.Format.
+func fileError(en, zh string, args ...any) error {
 	// ErrFile stays outside the pair, because DoubtError removes it from the text.
-	return fmt.Errorf("%w: %w", ErrFile, bilingual.Errorf("%s", "%s", bilingual.Text{EN: en, ZH: zh}))
+	return fmt.Errorf("%w: %w", ErrFile, bilingual.Errorf("%s", "%s", bilingual.Format(en, zh, args...)))
 }
 
 // Next returns the next row of the list. Errors: io.EOF at the end; a *RowError for a row that cannot be accepted,
@@ -274,10 +274,8 @@ func (t *Table) finish() {
 			t.report(c.rounded.Refuse(bilingual.Text{
 				EN: "all long numbers in this column have only zeros after the 15th digit, as if a spreadsheet had rounded them",
 				ZH: "本列的长号码第15位之后全为0，疑似已被表格软件舍去末尾几位",
-			}, bilingual.Text{
-				EN: fixDigits().EN + "; if the number is right, put an apostrophe (') before it",
-				ZH: fixDigits().ZH + "；如号码无误，请在其前面加半角单引号（'）",
-			}))
+			}, bilingual.Format("%s; if the number is right, put an apostrophe (') before it",
+				"%s；如号码无误，请在其前面加半角单引号（'）", fixDigits())))
 		}
 	}
 	t.report(t.checkStatedUnits())

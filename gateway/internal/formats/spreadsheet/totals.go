@@ -10,8 +10,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/shopspring/decimal"
-
 	"gongji/gateway/internal/domain/money"
 	"gongji/internal/bilingual"
 )
@@ -72,7 +70,7 @@ func (t *totals) leaveOut(l *layout, raw rawRow) {
 	for _, s := range t.spans() {
 		s.leftOut++
 		for _, u := range l.used {
-			if u.Kind == Amounts && u.at >= 0 {
+			if u.hasAmounts() {
 				a, _ := l.makeCell(raw, u.at).SignedAmount() // a cell without an amount adds nothing
 				s.sumOf(u).leftOut += a
 			}
@@ -233,10 +231,8 @@ func (t *Table) compareTotal(raw rawRow, s *span) (bool, error) {
 
 // totalAmount rounds to whole fen and disregards the format, because a formula's sum of many rows has rounding errors.
 func (c Cell) totalAmount() (money.Amount, error) {
-	if storedForm.MatchString(c.Text) {
-		if d, err := decimal.NewFromString(c.Text); err == nil {
-			c.Text, c.raw = d.Round(2+unitShifts[c.column.unit]).String(), rawCell{}
-		}
+	if d, ok := parseStored(c.Text); ok {
+		c.Text, c.raw = d.Round(2+unitShifts[c.column.unit]).String(), rawCell{}
 	}
 	return c.SignedAmount()
 }
@@ -246,7 +242,7 @@ func (c Cell) totalAmount() (money.Amount, error) {
 func (t *Table) totalCells(raw rawRow) []Cell {
 	var all, figures []Cell
 	for _, u := range t.layout.used {
-		if u.Kind != Amounts || u.at < 0 {
+		if !u.hasAmounts() {
 			continue
 		}
 		c := t.layout.makeCell(raw, u.at)

@@ -365,7 +365,7 @@ func (l *layout) hasOwnStatus() bool {
 // flagEnding reports whether a flag gives all rows a code that ends something, and the word, if any, is that code.
 func (l *layout) flagEnding(word string) bool {
 	return slices.ContainsFunc(l.coded, func(u *usedColumn) bool {
-		own := u.codes[normalize(u.Default)]
+		own := u.defaultCode()
 		return u.at < 0 && own != nil && own.Reverses && (word == "" || u.codes[strings.TrimPrefix(word, "已")] == own)
 	})
 }
