@@ -87,7 +87,7 @@ func formatChineseHelp(n *kong.Node) string {
 		add("参数：", argument.Summary(), argument.Help)
 	}
 	for _, f := range slices.Concat(n.AllFlags(true)...) {
-		title, name, help := "选项：", strings.Join(append([]string{f.String()}, listNames(f)[1:]...), ", "), f.Help
+		title, name, help := "选项：", formatNames(f), f.Help
 		if f.Group != nil {
 			title = strings.TrimSpace(f.Group.Title + "\n  " + wrapText(f.Group.Description, 2))
 		}

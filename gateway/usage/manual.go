@@ -67,7 +67,7 @@ func writeCommand(b *strings.Builder, n *kong.Node) {
 	}
 	for _, f := range n.Flags {
 		if !f.Hidden {
-			writeItem(b, strings.Join(append([]string{f.String()}, listNames(f)[1:]...), ", "), describeValue(f.Value))
+			writeItem(b, formatNames(f), describeValue(f.Value))
 		}
 	}
 	if examples := listExamples(n); n.Leaf() && len(examples) > 0 {

@@ -154,7 +154,7 @@ func (r *reference) writeValue(name string, v *kong.Value) {
 
 // writeFlag writes one item of a list. all has the command's flags, which f may exclude or require.
 func (r *reference) writeFlag(f *kong.Flag, all []*kong.Flag) {
-	r.writeValue(strings.Join(append([]string{f.String()}, listNames(f)[1:]...), ", "), f.Value)
+	r.writeValue(formatNames(f), f.Value)
 	overlap := func(a, b []string) bool {
 		return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
 	}

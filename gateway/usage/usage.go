@@ -6,6 +6,7 @@ package usage
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/alecthomas/kong"
 
@@ -77,4 +78,9 @@ func listNames(f *kong.Flag) []string {
 		return []string{"--" + f.Name, "--no-" + f.Name}
 	}
 	return []string{"--" + f.Name, "--" + f.Tag.Negatable}
+}
+
+// formatNames returns a flag as the help shows it, followed by its negated form if it has one.
+func formatNames(f *kong.Flag) string {
+	return strings.Join(append([]string{f.String()}, listNames(f)[1:]...), ", ")
 }
