@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
 
+	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/telemetry"
 )
 
@@ -50,10 +51,7 @@ func (h *host) openMonitor(ctx context.Context) error {
 }
 
 func (h *host) serveRegions(w http.ResponseWriter, q *http.Request) {
-	all := []regionStatus{}
-	for _, r := range h.listRegions() {
-		all = append(all, r.readStatus())
-	}
+	all := lists.Map(h.listRegions(), (*region).readStatus)
 	w.Header().Set("Content-Type", "application/json")
 	out := json.NewEncoder(w)
 	out.SetIndent("", "  ")

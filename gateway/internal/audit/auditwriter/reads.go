@@ -16,6 +16,7 @@ import (
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/support/lists"
 )
 
 const (
@@ -82,9 +83,7 @@ type readKey struct {
 // gets each new record too, so that it shows what a crash or the budget keeps out of the audit log. That log has a
 // queue, which a crash also loses, and which drops lines if its reader hangs.
 func (a *Writer) QueueRead(ctx context.Context, r Read) {
-	ids := slices.DeleteFunc(slices.Clone(r.IDs), func(id string) bool { return !isRecordID(id) })
-	slices.Sort(ids)
-	ids = slices.Compact(ids)
+	ids := slices.DeleteFunc(lists.Distinct(r.IDs), func(id string) bool { return !isRecordID(id) })
 	for first := true; first || len(ids) > 0; first = false {
 		n := min(len(ids), idsMax)
 		r.IDs, ids = ids[:n], ids[n:]

@@ -11,6 +11,7 @@ import (
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -194,13 +195,7 @@ func (r *Repairer) examine(ctx context.Context, id string) (*expected, adapters.
 }
 
 func (r *Repairer) readHold(id string) (*expected, error) {
-	var e *expected
-	err := r.read(func(v ledger.View) error {
-		var failed error
-		e, failed = readExpected(v, id)
-		return failed
-	})
-	return e, err
+	return leader.FindInOwnState(r.Log, r.Ledger, readExpected, id)
 }
 
 // FindGap returns what the core system lacks of one hold. It is empty for a hold from before a change of that system.

@@ -6,6 +6,7 @@ import (
 	"context"
 
 	"gongji/adapters"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -23,15 +24,11 @@ func (r *Repairer) readPremium(t task) (*premium, error) {
 	if err != nil || !ok || !r.Core.Capabilities().Premiums {
 		return nil, err
 	}
-	p := &premium{who: who, register: register}
-	err = r.read(func(v ledger.View) error {
-		p.PremiumRecord, err = v.Premium(t.id)
-		return err
-	})
-	if p.PremiumRecord == nil {
+	record, err := leader.FindInOwnState(r.Log, r.Ledger, ledger.View.Premium, t.id)
+	if record == nil {
 		return nil, err
 	}
-	return p, err
+	return &premium{PremiumRecord: record, who: who, register: register}, err
 }
 
 func (r *run) repairPremium(ctx context.Context, t task) error {

@@ -10,6 +10,7 @@ import (
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -31,12 +32,7 @@ func (r *Repairer) examineWallet(
 	ctx context.Context, t task, status func(context.Context, string) (adapters.Hold, error),
 ) (*wallet, error) {
 	w := &wallet{facts: ledger.CoverFacts{GrantID: t.id}}
-	var c *ledger.Cover
-	err := r.read(func(v ledger.View) error {
-		var failed error
-		c, failed = v.Cover(t.id)
-		return failed
-	})
+	c, err := leader.FindInOwnState(r.Log, r.Ledger, ledger.View.Cover, t.id)
 	for number := 1; c != nil && number <= c.Number && err == nil; number++ {
 		ref := ledger.FormatReserveRef(t.id, number)
 		var found adapters.Hold
@@ -66,10 +62,7 @@ func (r *run) repairWallet(ctx context.Context, t task) error {
 	}
 	for _, h := range w.ended {
 		var e *expected
-		err = r.read(func(v ledger.View) error {
-			e, err = describeBacking(v, h.record)
-			return err
-		})
+		e, err = leader.FindInOwnState(r.Log, r.Ledger, describeBacking, h.record)
 		if err == nil {
 			err = r.repairHold(ctx, e, h.found)
 		}

@@ -15,6 +15,7 @@ import (
 
 	"gongji/gateway/config"
 	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/textfile"
 )
 
@@ -40,8 +41,7 @@ func (c Machine) CheckFiles(configFile string) {
 		k.Kafka.TLS.CAFile, k.Kafka.TLS.CertFile, k.Adapter.REST.CAFile, k.Adapter.REST.CertFile, k.Notices.CAFile,
 		k.Traces.CAFile, k.Operators.CAFile,
 	}, secrets...)
-	slices.Sort(all)
-	all = slices.DeleteFunc(slices.Compact(all), func(path string) bool { return path == "" })
+	all = slices.DeleteFunc(lists.Distinct(all), func(path string) bool { return path == "" })
 	for _, path := range all {
 		switch mode, err := readMode(path); {
 		case err != nil:

@@ -13,6 +13,7 @@ import (
 
 	"gongji/gateway/config"
 	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/lists"
 )
 
 // Settings has the values of a configuration by their full keys, such as backup.keep_last.
@@ -91,8 +92,8 @@ func (s Settings) CheckFile(path string) finding.Finding {
 			Show(err).Fix("Correct it before the next restart, and run gateway check.", "请在下次重启前更正该文件，并执行 gateway check。")
 	}
 	now := ListSettings(c)
-	keys := slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(s)), maps.Keys(now))))
-	keys = slices.DeleteFunc(slices.Compact(keys), func(key string) bool { // The upkeep rewrites the peers.
+	keys := slices.AppendSeq(slices.Collect(maps.Keys(s)), maps.Keys(now))
+	keys = slices.DeleteFunc(lists.Distinct(keys), func(key string) bool { // The upkeep rewrites the peers.
 		return now[key] == s[key] || key == "peers"
 	})
 	if len(keys) == 0 {

@@ -8,6 +8,7 @@ import (
 
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/lists"
 )
 
 // BillClaimed is BillUsed with the shortfalls. The payer's region owes those, so no other payment may cover them.
@@ -39,7 +40,7 @@ func (v View) PaymentsOfBill(f InForce, institution, bill string) ([]*PaymentRec
 	}
 	lost := v.ListLostOfBill(f, institution, bill)
 	var found []*PaymentRecord
-	for _, id := range slices.Compact(slices.Sorted(slices.Values(append(ids, lost...)))) {
+	for _, id := range lists.Distinct(append(ids, lost...)) {
 		p, err := v.Payment(id)
 		if err != nil {
 			return nil, err

@@ -9,10 +9,10 @@ import (
 	"log/slog"
 	"net/http"
 
-	"gongji/consensus"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/formats/national"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/support/threshold"
 )
 
@@ -90,7 +90,7 @@ func (s *Server) answerCertificate(ctx context.Context, r *http.Request) answer 
 		return s.refusalAnswer(errNoCertificate())
 	}
 	// A follower renews from its own state, which must have the key that the leader has approved, and the newest CA.
-	if err := s.Log.Read(ctx, func(consensus.Reader) error { return nil }); err != nil {
+	if err := leader.CatchUp(ctx, s.Log); err != nil {
 		return s.refusalAnswer(apiError(err, false))
 	}
 	a, err := answerWith(s.Certificates.Renew(r.Header.Get(headerKey), r.TLS.PeerCertificates))

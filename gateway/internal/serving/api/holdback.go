@@ -13,6 +13,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/leader"
 )
 
 // Waits between two tries. Nothing tells a follower when an elected leader begins to serve.
@@ -139,7 +140,7 @@ func (s *Server) checkReady(ctx context.Context) ([]string, []string) {
 		within, cancel := context.WithTimeout(ctx, readyPatience)
 		defer cancel()
 		s.holdBack(within, func() hindrance {
-			err := s.Log.Read(within, func(consensus.Reader) error { return nil })
+			err := leader.CatchUp(within, s.Log)
 			if err == nil {
 				reasons, warnings = s.Service.Ready()
 			}
