@@ -26,7 +26,7 @@ type Source interface {
 var _ Source = ledger.View{}
 
 // Leaves are the leaves of a parcel's tree, as its signed header covers them.
-func Leaves(p *ledger.Parcel) []hashSum {
+func Leaves(p *ledger.Parcel) [][federation.HashSize]byte {
 	leaves := make([]hashSum, len(p.Leaves)/federation.HashSize)
 	for i := range leaves {
 		copy(leaves[i][:], p.Leaves[i*federation.HashSize:])
@@ -35,7 +35,7 @@ func Leaves(p *ledger.Parcel) []hashSum {
 }
 
 // Leaf is the leaf of a numbered message.
-func Leaf(h federation.Hash, m *ledger.InMessage) hashSum {
+func Leaf(h federation.Hash, m *ledger.InMessage) [federation.HashSize]byte {
 	return federation.Leaf(h, &federation.Message{
 		Class: federation.Numbered, Number: m.Number, Chain: m.Chain, Salt: m.Salt, Body: m.Body,
 		PersonsDigest: m.PersonsDigest,
@@ -43,7 +43,7 @@ func Leaf(h federation.Hash, m *ledger.InMessage) hashSum {
 }
 
 // ContentDigest is the digest of a message of this region's, as its chain covers it.
-func ContentDigest(h federation.Hash, m *ledger.OutMessage) hashSum {
+func ContentDigest(h federation.Hash, m *ledger.OutMessage) [federation.HashSize]byte {
 	var persons hashSum
 	if m.Persons != nil {
 		persons = m.Persons.Digest

@@ -109,7 +109,7 @@ func (t *Tickets) Check(
 
 // BlindTicket takes the salt of its persons out of a ticket, and returns it with the commitment, for the hold requests
 // that show the ticket. Bytes that are no proof are returned unchanged: the payer's home refuses them.
-func BlindTicket(ticket []byte) ([]byte, [federation.SaltSize]byte, hashSum) {
+func BlindTicket(ticket []byte) ([]byte, [federation.SaltSize]byte, [federation.HashSize]byte) {
 	p, err := federation.DecodeProof(ticket)
 	if err != nil {
 		return ticket, [federation.SaltSize]byte{}, hashSum{}
