@@ -16,6 +16,7 @@ import (
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/support/lists"
 )
 
 const (
@@ -82,14 +83,12 @@ type readKey struct {
 // gets each new record too, so that it shows what a crash or the budget keeps out of the audit log. That log has a
 // queue, which a crash also loses, and which drops lines if its reader hangs.
 func (a *Writer) QueueRead(ctx context.Context, r Read) {
-	ids := slices.DeleteFunc(slices.Clone(r.IDs), func(id string) bool { return !isRecordID(id) })
-	slices.Sort(ids)
-	ids = slices.Compact(ids)
+	ids := slices.DeleteFunc(lists.Distinct(r.IDs), func(id string) bool { return !isRecordID(id) })
 	for first := true; first || len(ids) > 0; first = false {
 		n := min(len(ids), idsMax)
 		r.IDs, ids = ids[:n], ids[n:]
 		a.lines.WithLabelValues(r.nameEvent()).Inc()
-		switch record, isNew := a.reads.add(a.deps.Now(), r); {
+		switch record, isNew := a.reads.add(a.Now(), r); {
 		case record.lost:
 			a.lines.WithLabelValues(overflowEvent).Inc()
 			a.logRead(ctx, slog.LevelWarn, &r)
@@ -117,7 +116,7 @@ func (a *Writer) logRead(ctx context.Context, level slog.Level, r *Read) {
 	for _, attr := range r.listAttrs(r.maskPerson(), "") {
 		attrs = append(attrs, slog.String(attr.Name, attr.Value))
 	}
-	a.deps.Logger.LogAttrs(ctx, level, "audit", attrs...)
+	a.Logger.LogAttrs(ctx, level, "audit", attrs...)
 }
 
 // add counts a read in its record, and reports whether that is new. The records of lost reads cost nothing, because
@@ -177,14 +176,14 @@ func (a *Writer) RunReads(ctx context.Context) {
 func (a *Writer) writeReads(ctx context.Context, records []*readRecord) {
 	left := len(records)
 	for some := range slices.Chunk(records, linesMax) {
-		c := &access.WriteAudit{Node: a.deps.Node + readsSuffix, Lines: make([]auditlog.Line, len(some))}
-		a.deps.Random(c.Batch[:])
+		c := &access.WriteAudit{Node: a.Node + readsSuffix, Lines: make([]auditlog.Line, len(some))}
+		a.Random(c.Batch[:])
 		for i, r := range some {
 			c.Lines[i] = a.describeRead(r)
 		}
 		markBatch(c.Lines)
 		if !a.proposeBatch(ctx, c) {
-			a.deps.Logger.WarnContext(ctx,
+			a.Logger.WarnContext(ctx,
 				"failed to replicate the last audited reads; they are recorded only in this node's log output",
 				slog.Int("lines", left))
 			return

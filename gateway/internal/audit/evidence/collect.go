@@ -27,7 +27,7 @@ var _ Source = ledger.View{}
 
 // Leaves are the leaves of a parcel's tree, as its signed header covers them.
 func Leaves(p *ledger.Parcel) [][federation.HashSize]byte {
-	leaves := make([][federation.HashSize]byte, len(p.Leaves)/federation.HashSize)
+	leaves := make([]hashSum, len(p.Leaves)/federation.HashSize)
 	for i := range leaves {
 		copy(leaves[i][:], p.Leaves[i*federation.HashSize:])
 	}
@@ -44,7 +44,7 @@ func Leaf(h federation.Hash, m *ledger.InMessage) [federation.HashSize]byte {
 
 // ContentDigest is the digest of a message of this region's, as its chain covers it.
 func ContentDigest(h federation.Hash, m *ledger.OutMessage) [federation.HashSize]byte {
-	var persons [federation.HashSize]byte
+	var persons hashSum
 	if m.Persons != nil {
 		persons = m.Persons.Digest
 	}
@@ -137,7 +137,7 @@ func (b *Bundle) addReceipt(v Source, h federation.Hash, p *ledger.MessagePlace,
 		return err
 	}
 	out := &Receipt{Header: header, Signature: signature, First: p.Number}
-	var before [federation.HashSize]byte
+	var before hashSum
 	if p.Number > 1 {
 		m, err := v.SentMessage(p.Peer, p.Epoch, p.Number-1)
 		if err != nil || m == nil {
@@ -169,3 +169,6 @@ func (b *Bundle) contentOf(h federation.Hash, m *ledger.OutMessage) Content {
 	d := ContentDigest(h, m)
 	return Content{Digest: d[:]}
 }
+
+// hashSum is a digest of the federation's hash function.
+type hashSum = [federation.HashSize]byte
