@@ -69,8 +69,8 @@ func (d *importDesk) intercept(change func(path string, body []byte) []byte) fun
 	}
 }
 
-// TestOneApprovalCoversACorrectedFile (R-27, R-38, R-42): the request says what 1,099 corrections end, remove and raise.
-// The approval outlasts an interruption, and an approval with understated sums changes nothing that they hide.
+// TestOneApprovalCoversACorrectedFile (R-27, R-38, R-42): the request says what 1,099 corrections end, remove and
+// raise. The approval outlasts an interruption, and an approval with understated sums changes nothing that they hide.
 func TestOneApprovalCoversACorrectedFile(t *testing.T) {
 	t.Parallel()
 	var old oldSystem
@@ -105,9 +105,9 @@ func TestOneApprovalCoversACorrectedFile(t *testing.T) {
 	}
 
 	// The requester hides that the next file ends grants, and the second operator believes it.
-	defer d.intercept(func(_ string, body []byte) []byte {
+	t.Cleanup(d.intercept(func(_ string, body []byte) []byte {
 		return bytes.ReplaceAll(body, []byte(`"kind":"grant_ended"`), []byte(`"kind":"as_of"`))
-	})()
+	}))
 	final = strings.ReplaceAll(final, "active", "ended")
 	d.approvePrinted(d.run(correct, final, command.ErrWaits, "waits"), "grants that end: 0")
 	d.run(correct, final, command.ErrRefused, "The approval does not cover this change")

@@ -40,7 +40,8 @@ func (f *family) file(values ...string) string {
 	text := "payer_name,payer_id_number,beneficiary_name,beneficiary_id_number,relation,consent_reference," +
 		"valid_from,as_of,status,annual_limit,wallet_left,used_year\n"
 	for i, v := range values {
-		text += fmt.Sprintf("郑一,%s,郑一,%s,sibling,CN-%d,2020-01-01,%s,%s\n", f.kin[0].IDNumber, f.kin[i+1].IDNumber, i, f.day, v)
+		text += fmt.Sprintf("郑一,%s,郑一,%s,sibling,CN-%d,2020-01-01,%s,%s\n",
+			f.kin[0].IDNumber, f.kin[i+1].IDNumber, i, f.day, v)
 	}
 	return text
 }
@@ -122,8 +123,8 @@ func TestInterruptedCorrectionIsOpenWork(t *testing.T) {
 	f.run("alarms list", "", nil, "")
 }
 
-// TestCorrectionUnderAnOlderLeader: during an upgrade, a new node relays the dry run to a leader of release 0.5.0,
-// whose results have change, but neither key nor planned.
+// TestCorrectionUnderAnOlderLeader: during an upgrade, a new node relays the dry run to a leader of release
+// 0.5.0, whose results have change, but neither key nor planned.
 func TestCorrectionUnderAnOlderLeader(t *testing.T) {
 	t.Parallel()
 	f := newFamilyDesk(t)
@@ -144,7 +145,8 @@ func TestCorrectionUnderAnOlderLeader(t *testing.T) {
 	defer front.Close()
 	f.url = front.URL
 	f.run(correctFile, f.file("ended,100.00,10.00,0.00"), command.ErrRefused, "")
-	if acts := f.want(f.people["li"], http.MethodGet, "/admin/v1/work", "", http.StatusOK); bytes.Contains(acts, []byte("correct")) {
+	acts := f.want(f.people["li"], http.MethodGet, "/admin/v1/work", "", http.StatusOK)
+	if bytes.Contains(acts, []byte("correct")) {
 		t.Errorf("the command has requested an approval: %s", acts)
 	}
 }

@@ -279,10 +279,13 @@ func (s *grantSender) report(path string) error {
 			return out.Write(listResultCells(number, row, r)...)
 		})
 	}
+	why := bilingual.Text{
+		EN: "The file lacks this grant, which stays in force. To end it, add its row with the status ended.",
+		ZH: "文件中没有该授权，它仍然有效。如需终止，请补上该行并把状态填为已终止。",
+	}
 	for _, g := range s.plan.absent {
 		err = cmp.Or(err, out.Write("0", spreadsheet.EscapeText(g.Reference), "", "", "absent", g.GrantID, "",
-			"The file lacks this grant, which stays in force. To end it, add its row with the status ended.",
-			"文件中没有该授权，它仍然有效。如需终止，请补上该行并把状态填为已终止。"))
+			why.EN, why.ZH))
 	}
 	if err = cmp.Or(err, out.Flush()); err != nil {
 		return err

@@ -77,8 +77,8 @@ type PeopleChanges struct {
 	Balance  int64  // of the new accounts, in fen
 }
 
-// Covers reports whether other changes are the same, or are what an interrupted import has left of them.
-func (c PeopleChanges) Covers(other PeopleChanges) bool {
+// CoversChanges reports whether other changes are the same, or are what an interrupted import has left of them.
+func CoversChanges(c, other PeopleChanges) bool {
 	isSame := other.Digest == c.Digest && other.Stopped == c.Stopped && other.Resumed == c.Resumed &&
 		other.Restated == c.Restated
 	return (isSame || other.Digest == "") && other.Added <= c.Added && other.Balance <= c.Balance

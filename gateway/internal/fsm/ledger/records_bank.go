@@ -146,7 +146,7 @@ type BookBank struct {
 	Instructions       []Instruction // only in reversals of release 0.4.0
 	Alarms             []RaiseAlarm
 	Steps              []BankStep `record:"rare"`
-	// Noted has the IDs of those Entries that were known, and only get their Own, Label or Alias.
+	// Noted has the IDs of those Entries that were known, and only get their Own, Label, Alias or After.
 	Noted []string `record:"rare"`
 }
 

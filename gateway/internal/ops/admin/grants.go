@@ -82,7 +82,9 @@ func (s *Server) findImport(ctx context.Context, id string) (*ledger.ImportRecor
 	})
 }
 
-func (s *Server) readImport(w http.ResponseWriter, q *http.Request, in *admin.GrantImport) (*ledger.ApproveImport, error) {
+func (s *Server) readImport(
+	w http.ResponseWriter, q *http.Request, in *admin.GrantImport,
+) (*ledger.ApproveImport, error) {
 	if err := s.checkImportFormat(); err != nil {
 		return nil, err
 	}

@@ -63,7 +63,7 @@ func (s *Server) requestList(ctx context.Context, path string, c *ledger.Approve
 func coversList(approved, c *ledger.ApproveImport) bool {
 	most, asked := approved.List.People, c.List.People
 	return slices.Equal(approved.Parts, c.Parts) &&
-		(len(most) == 0 || slices.EqualFunc(most, asked, ledger.PeopleChanges.Covers))
+		(len(most) == 0 || slices.EqualFunc(most, asked, ledger.CoversChanges))
 }
 
 // requestApproval returns the pending approval request of an import, which it creates if there is none.

@@ -129,5 +129,5 @@ func coversPeople(r *ledger.ImportRecord, part ledger.ImportPart, changes ledger
 		return false
 	}
 	at, most := slices.Index(r.Order.Parts, part), r.Order.List.People
-	return at >= 0 && (len(most) == 0 || most[at].Covers(changes))
+	return at >= 0 && (len(most) == 0 || ledger.CoversChanges(most[at], changes))
 }

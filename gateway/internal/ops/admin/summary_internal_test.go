@@ -77,7 +77,7 @@ func sampleActs(t *testing.T) map[string]sampleAct {
 		"clearing/match":           {book(ledger.BookMatch), "WARNING: it stays open. Export"},
 		"clearing/assign":          {book(ledger.BookAssign), "list as open ¥9.00 (count 1)"},
 		"clearing/reverse":         {book(ledger.BookReverse), "reverse a match: list as open ¥9.00 (count 1)"},
-		"clearing/accept":          {judge(ledger.RoundAccepted), "accept clearing round r1: outgoing transfers of ¥7.00 (count 1)"},
+		"clearing/accept":          {judge(ledger.RoundAccepted), "r1: outgoing transfers of ¥7.00 (count 1)"},
 		"clearing/reject":          {judge(ledger.RoundRejected), "reject clearing round r1"},
 		"clearing/close-out":       {judge(ledger.RoundAlone), "¥7.00 from 110000 to 310000"},
 		"clearing/settle":          {&ledger.SettleIrregular{Item: claim, End: ledger.EndWrittenOff}, "h-1 as written off"},

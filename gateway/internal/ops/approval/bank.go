@@ -32,7 +32,7 @@ func describeEntry(e *ledger.BankEntry) admin.Words {
 		end = say("no longer counts", "不再计入")
 	case e.Accepted:
 		end = say("is accepted as the return of transfer %s", "确认为划款 %s 的退回", e.Transfer)
-	case e.Why == bank.WhyAccount && e.Account == "":
+	case e.Why == bank.WhyAccount && e.Account == "" && e.Label == "":
 		end = say("WARNING: it stays open. Export the statement with the counterparty's account",
 			"注意：列为待处理。请导出带有对方账号的对账单")
 	case e.Transfer == "":
@@ -247,8 +247,9 @@ func adviseKeep(book *bank.Book, c *ledger.BookBank) []admin.Words {
 		return nil
 	}
 	return []admin.Words{say("A transfer still lacks its bank entry. If a skipped row has paid it, as a batch or "+
-		"together with a fee, match the file again with --keep ROW, or enter the row's number on the Money page.",
-		"仍有划款未见银行流水。如某个被跳过的行已支付该划款（如批量付款，或连同手续费一并扣款），请加 --keep 行号 重新匹配，或在“资金”页面填写该行号。")}
+		"together with a fee, match the file again and keep that row, with --keep ROW or in the form of the Money page. "+
+		"Give its number as the spreadsheet shows it.",
+		"仍有划款未见银行流水。如某个被跳过的行已支付该划款（如批量付款，或连同手续费一并扣款），请填写它在表格中的行号后重新上传；命令行加 --keep 行号。")}
 }
 
 // summarizeBank lists the decisions, or else the entries. Its facts name each transfer that is not simply paid.

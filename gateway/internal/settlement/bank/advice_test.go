@@ -310,3 +310,31 @@ func TestReturnOfAnOlderNodeAlsoWaits(t *testing.T) {
 		w.WantList(fuzhou, "")
 	})
 }
+
+// TestBatchThatIsPaidAgainIsOpen: both orders count as paid, and the bank then also executes them as a batch.
+func TestBatchThatIsPaidAgainIsOpen(t *testing.T) {
+	t.Parallel()
+	withTwoPayees(t, func(w *countrytest.Country, list []admin.ListedPayment) {
+		w.WantList(beijing, "400.00 400.00 copy")
+		for i, p := range list {
+			w.Must(w.Match(beijing, beijing, entry(strconv.Itoa(i), federation.Region(p.Payee), -400_00, p.Reference)))
+		}
+		w.Must(w.Match(beijing, beijing, entry("B", stranger, -800_00, "批量代付"), entry("C", stranger, -799_00, "批量代付")))
+		wantOpen(w, beijing, "B no_reference")
+	})
+}
+
+// TestKnownReturnIsNotShownAsReceived: a second download only shows that a further debit precedes the return.
+func TestKnownReturnIsNotShownAsReceived(t *testing.T) {
+	t.Parallel()
+	withDebt(t, func(w *countrytest.Country, reference string) {
+		w.WantList(fuzhou, "400.00")
+		returnFirstOrder(w, reference)
+		c, err := w.Regions[fuzhou].Bank().PlanMatch(w.T.Context(), countrytest.NewStatement(fuzhou,
+			entry("9", beijing, -7_00, reference), entry("2", beijing, 400_00, "退汇"+reference)))
+		w.Must(err)
+		if title := summarize(w, c).Title.EN; c.Known != 1 || strings.Contains(title, "count as received") {
+			w.T.Errorf("%d rows are known: %s", c.Known, title)
+		}
+	})
+}

@@ -38,6 +38,7 @@ type matching struct {
 	s           *bankfile.Statement
 	own, others []federation.Region // own has this region and those that it has taken over
 	byAmount    map[money.Amount][]*ledger.OwnTransfer
+	batches     map[money.Amount]bool
 	beginnings  map[string]bool     // of the transfers' references
 	seen        map[string]int      // the rows by the IDs of their entries
 	loose       []*ledger.BankEntry // the rows so far that count for no transfer
@@ -65,7 +66,7 @@ func (o *Office) PlanMatch(ctx context.Context, s *bankfile.Statement, keep ...i
 func newMatching(k *booking, s *bankfile.Statement) *matching {
 	m := &matching{
 		booking: k, s: s, byAmount: make(map[money.Amount][]*ledger.OwnTransfer), beginnings: map[string]bool{},
-		seen: map[string]int{},
+		seen: map[string]int{}, batches: k.sumBatches(),
 	}
 	for r := range k.accounts {
 		if r == k.in.Self || k.in.Successor(r) == k.in.Self {
@@ -210,10 +211,10 @@ func (m *matching) addRow(row *bankfile.Entry, keep bool) error {
 			"第 %d 行：流水 %s 已出现在第 %d 行，请重新导出对账单。", row.Row, row.Serial, first)
 	}
 	e.Account = cmp.Or(row.Account, e.Account)
-	hasDetails := m.noteDetails(e, row)
+	hasDetails, counted := m.noteDetails(e, row), e.Transfer
 	m.matchEntry(e)
-	if hasDetails && !m.changed[e.ID] {
-		m.changed[e.ID], m.c.Noted = true, append(m.c.Noted, e.ID)
+	if e.Version > 0 && e.Transfer == counted {
+		m.countKnown(e, hasDetails)
 	}
 	if len(m.changed) > EntriesMax {
 		return reject("Row %d: the statement has more than %d new entries about clearing. Export a shorter period.",
@@ -245,7 +246,15 @@ func (m *matching) matchEntry(e *ledger.BankEntry) {
 	if e.Transfer == "" {
 		m.loose = append(m.loose, e)
 	}
-	if !m.changed[e.ID] {
-		m.c.Known++
+}
+
+// countKnown counts a row whose entry moves no money again, although the row may add details or its predecessors.
+func (m *matching) countKnown(e *ledger.BankEntry, hasDetails bool) {
+	if hasDetails || m.changed[e.ID] {
+		if m.in.Format < ledger.FormatBills {
+			return
+		}
+		m.changed[e.ID], m.c.Noted = true, append(m.c.Noted, e.ID)
 	}
+	m.c.Known++
 }

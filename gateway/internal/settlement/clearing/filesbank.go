@@ -43,7 +43,8 @@ func listNotes(x *admin.ClearingTransfer) []string {
 	add(x.Issue != "", bankWords[x.Issue]+" "+x.Issue)
 	add(x.Peer != x.From && x.Peer != x.To, "承继方 successor "+x.Peer)
 	add(x.Available != "", "可付 available "+x.Available)
-	add(!x.Instructed.IsZero(), "已列入清单 instructed "+x.Instructed.UTC().Add(beijingOffset).Format(time.DateOnly))
+	add(!x.Instructed.IsZero() && x.Settled != x.Amount,
+		"已列入清单 instructed "+x.Instructed.UTC().Add(beijingOffset).Format(time.DateOnly))
 	return notes
 }
 

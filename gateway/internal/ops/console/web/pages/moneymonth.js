@@ -204,7 +204,10 @@ function drawUpload() {
         h("input", { id: "statement", type: "file", required: true }),
       ),
       drawField(
-        t("另需处理的行号，如批量付款或退回（可选）", "Other rows to keep, such as a batch or a return (optional)"),
+        t(
+          "另需处理的行在表格中的行号，如批量付款或退回（可选）",
+          "Spreadsheet numbers of other rows to keep, such as a batch or a return (optional)",
+        ),
         "keep",
         { placeholder: "12, 15", pattern: "[0-9,，、 ]*" },
       ),

@@ -53,16 +53,16 @@ function describeStep(c) {
       "Ask the bank about each open entry below, choose what it is, and submit your decisions.",
     ),
     copied: t(
-      "清单的副本可能已经支付。请上传最新的对账单。如银行既未支付也未收到副本，请在“付款指令”中确认副本未付。",
-      "A copy of the list may have been paid. Upload a current statement. If the bank has neither paid nor received a copy, confirm that under Orders.",
+      "清单的副本可能已经支付。如果最新的对账单已经匹配，且银行既未支付也未收到副本，请在“付款指令”中确认副本未付。",
+      "A copy of the list may have been paid. If a current statement is matched, and the bank has neither paid nor received a copy, confirm that under Orders.",
     ),
     possibly_paid: t(
       "部分划款可能已经支付。请上传最新的对账单。如银行没有其他扣款，也没有待执行的指令，请在“付款指令”中取消推定指令。",
       "Some transfers may already have been paid. Upload a current statement. If the bank has no other debit and no pending order, cancel the assumed order under Orders.",
     ),
     differs: t(
-      "有划款的流水与其金额不符。请向银行核实，多付的款项须退回，然后上传新的对账单。",
-      "A transfer's entries differ from its amount. Ask the bank, and have any excess returned. Then upload a new statement.",
+      "有划款的流水与其金额不符。请向银行核实。同一笔流水被认定了两次的，请在“更多”中冲正；确属多付的须退回，然后上传新的对账单。",
+      "A transfer's entries differ from its amount. Ask the bank. If one row was counted twice, reverse it under More. Otherwise have any excess returned, and upload a new statement.",
     ),
     held: t(
       "有划款暂不能支付。请点击“下载付款清单”查看原因。",
