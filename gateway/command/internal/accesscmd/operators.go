@@ -41,7 +41,7 @@ func (l *opList) Run(ctx context.Context, p *cli.Program) error {
 	if l.WantsJSON() {
 		return l.CopyAnswer(ctx, p, "/admin/v1/operators")
 	}
-	all, err := cli.FetchAnswer[admin.Operators](ctx, p, l.Remote, http.MethodGet, "/admin/v1/operators", nil)
+	all, err := cli.GetAnswer[admin.Operators](ctx, p, l.Remote, "/admin/v1/operators")
 	if err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (a *opAdd) addCertificate(ctx context.Context, p *cli.Program, card *operat
 			a.File)
 	}
 	p.Warn("Subject of the certificate / 证书主体: %s\n", cli.DropControls(c.Subject))
-	node, err := cli.FetchAnswer[admin.Operators](ctx, p, a.Remote, http.MethodGet, "/admin/v1/operators", nil)
+	node, err := cli.GetAnswer[admin.Operators](ctx, p, a.Remote, "/admin/v1/operators")
 	if node.ChecksCertificates {
 		in.Certificate = c.Raw
 	} else if err == nil {

@@ -43,7 +43,7 @@ func (b *bookPost) Run(ctx context.Context, p *cli.Program) error {
 	}
 	file := bookentry.File{Path: b.File, Kind: b.Kind}
 	var sum bookentry.Summary
-	err := b.CheckFile(ctx, p, bilingual.Text{EN: "nothing was posted", ZH: "未录入任何业务"},
+	err := b.CheckFile(ctx, p, bilingual.Format("nothing was posted", "未录入任何业务"),
 		func(choice spreadsheet.Choice, refusals *spreadsheet.Refusals) (spreadsheet.About, error) {
 			var err error
 			file.Choice = choice

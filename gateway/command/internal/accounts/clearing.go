@@ -105,7 +105,7 @@ func (c *clearingExport) Run(ctx context.Context, p *cli.Program) error {
 		return cli.UsageErrorf("--out must end in .xlsx, .csv or .json. --movements needs .csv, and --peer needs " +
 			"--movements (--out 应以 .xlsx、.csv 或 .json 结尾；--movements 仅支持 .csv，--peer 须与其同用)")
 	}
-	s, err := cli.FetchAnswer[admin.Clearing](ctx, p, c.Remote, http.MethodGet, cli.ClearingPath+"?detail&"+query, nil)
+	s, err := cli.GetAnswer[admin.Clearing](ctx, p, c.Remote, cli.ClearingPath+"?detail&"+query)
 	switch {
 	case err != nil:
 		return err

@@ -61,22 +61,20 @@ func printList(p *cli.Program, list *admin.PaymentList, file string) error {
 	case len(list.Payments) > 0:
 		say(bilingual.Format(listSavedEN, listSavedZH, file, len(list.Payments), list.Total))
 	case len(list.LeftOut) > 0:
-		say(bilingual.Text{EN: "No transfer can be paid now, so no file was written.", ZH: "目前没有可支付的划款，未生成文件。"})
+		say(bilingual.Format("No transfer can be paid now, so no file was written.", "目前没有可支付的划款，未生成文件。"))
 	default:
-		say(bilingual.Text{
-			EN: "This region has no unpaid transfer, so no file was written. See gateway clearing show.",
-			ZH: "本统筹区没有待付划款，未生成文件。请查看 gateway clearing show。",
-		})
+		say(bilingual.Format(
+			"This region has no unpaid transfer, so no file was written. See gateway clearing show.",
+			"本统筹区没有待付划款，未生成文件。请查看 gateway clearing show。"))
 	}
 	if list.Number != "" && len(list.Payments) > 0 {
 		say(bilingual.Format(listNumberEN, listNumberZH, list.Number, list.Payments[0].Day))
 	}
 	if list.Copy {
-		say(bilingual.Text{
-			EN: "! COPY: pay a row only if the bank has never had it. Never use a copy to repay a return: match the " +
+		say(bilingual.Format(
+			"! COPY: pay a row only if the bank has never had it. Never use a copy to repay a return: match the "+
 				"statement and assign the return. If the match has skipped a debit, add --keep ROW.",
-			ZH: "! 副本：只可支付从未提交给银行的行。不得用副本重付退汇：请匹配对账单并认定退回。如匹配时跳过了某笔扣款，请加 --keep 行号。",
-		})
+			"! 副本：只可支付从未提交给银行的行。不得用副本重付退汇：请匹配对账单并认定退回。如匹配时跳过了某笔扣款，请加 --keep 行号。"))
 	}
 	for _, x := range list.Payments {
 		if x.AccountChanged {
@@ -119,7 +117,7 @@ func (c *clearingMatch) Run(ctx context.Context, p *cli.Program) error {
 	if info, err := os.Stat(c.File); err == nil && info.Size() > admin.StatementMax {
 		return cli.RefuseWith("%s is larger than 8 MiB: export a shorter period", "%s 超过 8 MiB：请缩短导出期间", c.File)
 	}
-	err := c.CheckFile(ctx, p.OnStderr(), bilingual.Text{EN: "nothing was matched", ZH: "未匹配任何流水"},
+	err := c.CheckFile(ctx, p.OnStderr(), bilingual.Format("nothing was matched", "未匹配任何流水"),
 		func(choice spreadsheet.Choice, refusals *spreadsheet.Refusals) (spreadsheet.About, error) {
 			_, about, err := bankfile.File{Choice: choice, Path: c.File}.Read(refusals)
 			layout = about.Mapping
@@ -201,8 +199,8 @@ func postBooking(ctx context.Context, p *cli.Program, a *cli.RemoteAct, verb str
 	data, err := a.WithReason(a.Reason).DoJSON(ctx, p, http.MethodPost, cli.ClearingPath+verb, body)
 	if errors.Is(err, cli.ErrWaits) {
 		pending, _ := cli.ParseJSON[admin.PendingAct](data) // DoJSON has read it
-		act, unread := cli.FetchAnswer[admin.Act](ctx, p, a.Remote, http.MethodGet,
-			cli.ActsPath+"/"+url.PathEscape(pending.ID), nil)
+		act, unread := cli.GetAnswer[admin.Act](ctx, p, a.Remote,
+			cli.ActsPath+"/"+url.PathEscape(pending.ID))
 		if unread == nil { // otherwise the request waits all the same, and the way to read it has been printed
 			err = errors.Join(err, p.PrintForPeople(p.PeopleVoice().ExplainAct(&act)))
 		}

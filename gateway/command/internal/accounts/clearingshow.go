@@ -37,9 +37,8 @@ func formatStatement(v cli.Voice, s *admin.Clearing, all bool) string {
 		parts = append(parts, v.NameTable(page.Name)+"\n"+cli.FormatTable(page.Rows))
 	}
 	if !all {
-		parts = append(parts, sayIndented(v, "", bilingual.Text{
-			EN: "Add --all for positions, orders, bank entries and balances.", ZH: "加 --all 可查看头寸、付款指令、银行流水和往来余额。",
-		}))
+		parts = append(parts, sayIndented(v, "", bilingual.Format(
+			"Add --all for positions, orders, bank entries and balances.", "加 --all 可查看头寸、付款指令、银行流水和往来余额。")))
 	}
 	return strings.Join(parts, "\n")
 }

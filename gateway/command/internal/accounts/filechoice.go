@@ -21,7 +21,7 @@ import (
 
 // FileChoice is embedded by each command that reads an office file. The command checks its file with one call:
 //
-//	err := c.checkFile(ctx, p, bilingual.Text{EN: "nothing was sent", ZH: "未提交任何内容"},
+//	err := c.checkFile(ctx, p, bilingual.Format("nothing was sent", "未提交任何内容"),
 //		func(choice spreadsheet.Choice, refusals *spreadsheet.Refusals) (spreadsheet.About, error) {
 //			rows = nil // the function runs again after each round of answers
 //			return spreadsheet.Each(c.File, spreadsheet.Options{Choice: choice, Columns: columns}, refusals, visit)
@@ -94,10 +94,9 @@ func (c *FileChoice) CheckFile(ctx context.Context, p *cli.Program, undone bilin
 	case r.err == nil && c.SaveMapping != "":
 		return errors.Join(err, c.save(p, &r.layout, nil))
 	case r.err == nil && c.Mapping != "" && len(c.decided.Header) == 0:
-		tell(p, bilingual.Text{
-			EN: "The mapping has no header, so it cannot detect a changed layout. Complete it with --save-mapping.",
-			ZH: "该映射没有 header，无法发现版式变化。请用 --save-mapping 补全。",
-		})
+		tell(p, bilingual.Format(
+			"The mapping has no header, so it cannot detect a changed layout. Complete it with --save-mapping.",
+			"该映射没有 header，无法发现版式变化。请用 --save-mapping 补全。"))
 	}
 	return err
 }
@@ -186,7 +185,7 @@ func (c *FileChoice) readAndAsk(ctx context.Context, p *cli.Program, read FileRe
 			continue
 		}
 		if before > 0 && c.SaveMapping == "" {
-			tell(p, bilingual.Text{EN: "To keep these answers, add --save-mapping FILE.", ZH: "如需保留这些回答，请加 --save-mapping 文件名。"})
+			tell(p, bilingual.Format("To keep these answers, add --save-mapping FILE.", "如需保留这些回答，请加 --save-mapping 文件名。"))
 		}
 		return r, nil
 	}
@@ -239,11 +238,10 @@ func (c *FileChoice) propose(p *cli.Program, r *reading, read FileReader) error 
 	if err != nil {
 		return err
 	}
-	tell(p, bilingual.Text{
-		EN: "Run the command in a terminal to answer the questions. Or save this proposal with --save-mapping FILE, " +
+	tell(p, bilingual.Format(
+		"Run the command in a terminal to answer the questions. Or save this proposal with --save-mapping FILE, "+
 			"review it, and pass it with --mapping FILE:",
-		ZH: "请在终端中运行本命令并回答问题；或用 --save-mapping 保存以下建议，核对后用 --mapping 传入：",
-	})
+		"请在终端中运行本命令并回答问题；或用 --save-mapping 保存以下建议，核对后用 --mapping 传入："))
 	_, _ = fmt.Fprintf(p.Stderr, "\n%s\n", text)
 	if c.SaveMapping == "" {
 		return nil

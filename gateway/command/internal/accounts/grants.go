@@ -67,7 +67,7 @@ func (i *grantsImport) Run(ctx context.Context, p *cli.Program) error {
 		return cli.UsageErrorf("say why the imported values are wrong: add --reason")
 	}
 	var list *grantimport.List
-	err := i.CheckFile(ctx, p, bilingual.Text{EN: "nothing was imported", ZH: "未导入任何内容"},
+	err := i.CheckFile(ctx, p, bilingual.Format("nothing was imported", "未导入任何内容"),
 		func(choice spreadsheet.Choice, refusals *spreadsheet.Refusals) (spreadsheet.About, error) {
 			file := grantimport.File{
 				Choice: choice, Path: i.File, AsOf: i.AsOf, Funding: i.Funding,

@@ -5,7 +5,6 @@ package accounts
 import (
 	"context"
 	"errors"
-	"net/http"
 	"net/url"
 	"slices"
 
@@ -74,8 +73,8 @@ func (s *grantSender) review(ctx context.Context) error {
 
 func (s *grantSender) findAbsent(ctx context.Context, inFile map[string]bool) error {
 	for after := ""; ; {
-		page, err := cli.FetchAnswer[admin.ImportedGrants](ctx, s.p, s.to, http.MethodGet,
-			admin.GrantImportsPath+"?after="+url.QueryEscape(after), nil)
+		page, err := cli.GetAnswer[admin.ImportedGrants](ctx, s.p, s.to,
+			admin.GrantImportsPath+"?after="+url.QueryEscape(after))
 		for _, g := range page.Grants {
 			if !inFile[g.Key] {
 				s.plan.absent = append(s.plan.absent, g)

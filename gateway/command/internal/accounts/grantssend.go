@@ -12,7 +12,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -129,7 +128,7 @@ func (s *grantSender) awaitApproval(ctx context.Context, platform string, deadli
 	}
 	for time.Now().Before(deadline) && ctx.Err() == nil {
 		leader.Pause(ctx, importPause)
-		act, failed := cli.FetchAnswer[admin.Act](ctx, s.p, s.to, http.MethodGet, "/admin/v1/acts/"+state.Act.ID, nil)
+		act, failed := cli.GetAnswer[admin.Act](ctx, s.p, s.to, "/admin/v1/acts/"+state.Act.ID)
 		switch {
 		case failed != nil || act.State == "pending": // the region may be electing a leader
 		case act.State == "done":
@@ -279,10 +278,9 @@ func (s *grantSender) report(path string) error {
 			return out.Write(listResultCells(number, row, r)...)
 		})
 	}
-	why := bilingual.Text{
-		EN: "The file lacks this grant, which stays in force. To end it, add its row with the status ended.",
-		ZH: "文件中没有该授权，它仍然有效。如需终止，请补上该行并把状态填为已终止。",
-	}
+	why := bilingual.Format(
+		"The file lacks this grant, which stays in force. To end it, add its row with the status ended.",
+		"文件中没有该授权，它仍然有效。如需终止，请补上该行并把状态填为已终止。")
 	for _, g := range s.plan.absent {
 		err = cmp.Or(err, out.Write("0", spreadsheet.EscapeText(g.Reference), "", "", "absent", g.GrantID, "",
 			why.EN, why.ZH))

@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -92,7 +91,7 @@ func (i *InstitutionsImport) ReadFile(ctx context.Context, p *cli.Program) (admi
 		file.Purposes = append(file.Purposes, policy.Purpose(word))
 	}
 	var list institutionfile.List
-	err := i.CheckFile(ctx, p, bilingual.Text{EN: "nothing was imported", ZH: "未导入任何机构"},
+	err := i.CheckFile(ctx, p, bilingual.Format("nothing was imported", "未导入任何机构"),
 		func(choice spreadsheet.Choice, refusals *spreadsheet.Refusals) (spreadsheet.About, error) {
 			var err error
 			file.Choice = choice
@@ -165,7 +164,7 @@ func (l *institutionsList) Run(ctx context.Context, p *cli.Program) error {
 	if l.WantsJSON() {
 		return l.CopyAnswer(ctx, p, path)
 	}
-	page, err := cli.FetchAnswer[admin.Institutions](ctx, p, l.Remote, http.MethodGet, path, nil)
+	page, err := cli.GetAnswer[admin.Institutions](ctx, p, l.Remote, path)
 	if err != nil {
 		return err
 	}
@@ -189,7 +188,7 @@ func (s *institutionsShow) Run(ctx context.Context, p *cli.Program) error {
 	if s.WantsJSON() {
 		return s.CopyAnswer(ctx, p, path)
 	}
-	e, err := cli.FetchAnswer[admin.InstitutionEntry](ctx, p, s.Remote, http.MethodGet, path, nil)
+	e, err := cli.GetAnswer[admin.InstitutionEntry](ctx, p, s.Remote, path)
 	if err != nil {
 		return err
 	}

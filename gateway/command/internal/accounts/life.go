@@ -59,7 +59,7 @@ func (e *peopleEvents) Run(ctx context.Context, p *cli.Program) error {
 		return cli.UsageErrorf("specify the node with --admin URL, or use --dry-run to check the file without a node")
 	}
 	var rows []lifeevent.Row
-	err := e.CheckFile(ctx, p, bilingual.Text{EN: "nothing was entered", ZH: "未登记任何业务"},
+	err := e.CheckFile(ctx, p, bilingual.Format("nothing was entered", "未登记任何业务"),
 		func(choice spreadsheet.Choice, refusals *spreadsheet.Refusals) (spreadsheet.About, error) {
 			read, about, err := lifeevent.File{Path: e.File, Choice: choice, Kind: e.Kind}.Read(refusals)
 			rows = read

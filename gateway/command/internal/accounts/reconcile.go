@@ -40,7 +40,7 @@ func (c *dayChoice) callPeers(ctx context.Context, p *cli.Program, method, verb 
 	var err error
 	if c.Peer == "" {
 		path := reconcilePath + "?day=" + url.QueryEscape(all.Days[0].Day)
-		all, err = cli.FetchAnswer[admin.Days](ctx, p, c.Remote, http.MethodGet, path, nil)
+		all, err = cli.GetAnswer[admin.Days](ctx, p, c.Remote, path)
 	}
 	if err == nil && len(all.Days) == 0 && !c.WantsJSON() {
 		return p.Print("No peer region has movements on this day. / 该业务日与各统筹区均无流水。\n")
@@ -158,7 +158,7 @@ func (c *reconcileShow) Run(ctx context.Context, p *cli.Program) error {
 		return c.callPeers(ctx, p, http.MethodGet, "", nil)
 	}
 	path := reconcilePath + "?peer=" + url.QueryEscape(c.Peer) // a node of an older release ignores the filter
-	all, err := cli.FetchAnswer[admin.Days](ctx, p, c.Remote, http.MethodGet, path, nil)
+	all, err := cli.GetAnswer[admin.Days](ctx, p, c.Remote, path)
 	days := slices.DeleteFunc(all.Days, func(d admin.Day) bool { return c.Peer != "" && d.Peer != c.Peer })
 	if err == nil && len(days) == 0 {
 		return c.callPeers(ctx, p, http.MethodGet, "", nil) // the node says why there is none
@@ -178,8 +178,8 @@ type reconcileExplain struct {
 
 // Run asks the peer, and prints both sides.
 func (c *reconcileExplain) Run(ctx context.Context, p *cli.Program) error {
-	e, err := cli.FetchAnswer[admin.DayExplanation](ctx, p, c.Remote, http.MethodGet,
-		reconcilePath+"/"+url.PathEscape(c.Peer)+"/explain?id="+url.QueryEscape(c.ID), nil)
+	e, err := cli.GetAnswer[admin.DayExplanation](ctx, p, c.Remote,
+		reconcilePath+"/"+url.PathEscape(c.Peer)+"/explain?id="+url.QueryEscape(c.ID))
 	if err != nil {
 		return err
 	}

@@ -44,7 +44,7 @@ func isCoreBusiness(row spreadsheet.Row) bool {
 func (c *reconcileRun) readFile(ctx context.Context, p *cli.Program) ([]byte, error) {
 	var body bytes.Buffer
 	var others spreadsheet.Rows
-	err := c.CheckFile(ctx, p.OnStderr(), bilingual.Text{EN: "nothing was compared", ZH: "未进行对账"},
+	err := c.CheckFile(ctx, p.OnStderr(), bilingual.Format("nothing was compared", "未进行对账"),
 		func(choice spreadsheet.Choice, refusals *spreadsheet.Refusals) (spreadsheet.About, error) {
 			body.Reset()
 			options := spreadsheet.Options{Choice: choice, Columns: coreColumns(), Foreign: isCoreBusiness}
@@ -67,8 +67,8 @@ func encodeMovement(body *bytes.Buffer, row spreadsheet.Row) error {
 	}
 	ref := row.Cell("ref")
 	if !strings.HasPrefix(ref.Text, "h-") || strings.ContainsFunc(ref.Text, isOutsideReference) {
-		return ref.Refuse(bilingual.Text{EN: "the reference was changed or contains a note", ZH: "流水号被改动或带有附注"},
-			bilingual.Text{EN: "write it exactly as the gateway sent it", ZH: "请按网关发送的原样填写"})
+		return ref.Refuse(bilingual.Format("the reference was changed or contains a note", "流水号被改动或带有附注"),
+			bilingual.Format("write it exactly as the gateway sent it", "请按网关发送的原样填写"))
 	}
 	kind, wrongKind := row.Code("kind")
 	amount, wrongAmount := row.Cell("amount").Amount()

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/internal/audit/evidence"
@@ -41,7 +40,7 @@ func (f rootFlags) readDirectories(paths []string, refused error) ([]*federation
 		}
 		roots.Keys = append(roots.Keys, federation.RootKey{ID: id, Public: public})
 	}
-	s := cli.SignatureChecker{Suite: emm.New()}
+	s := cli.NewChecker()
 	files, history := make([][]byte, len(paths)), federation.NewRootHistory(s, roots)
 	for i, path := range paths {
 		data, err := textfile.ReadInput(path, federation.DirectoryMax)
@@ -190,7 +189,7 @@ func (e *verifyBundle) Run(p *cli.Program) error {
 
 // newVerifier makes the verifier that the flags describe.
 func (e *verifyBundle) newVerifier() (*evidence.Verifier, error) {
-	v := &evidence.Verifier{Sealer: cli.SignatureChecker{Suite: emm.New()}, Platforms: map[string][]byte{}}
+	v := &evidence.Verifier{Sealer: cli.NewChecker(), Platforms: map[string][]byte{}}
 	var err error
 	if v.Directories, err = e.trustedDirectories(); err != nil {
 		return nil, err

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"gongji/crypto/sm/emm"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/support/textfile"
@@ -26,7 +25,7 @@ type verifyArchive struct {
 // Run checks the folder. Without directories it checks digests, but no signature of a region. Errors: ErrRefused,
 // ErrDoubtful, ErrUnjudged, ErrUsage, those of files.
 func (a *verifyArchive) Run(p *cli.Program) error {
-	v := &archive.EvidenceVerifier{Sealer: cli.SignatureChecker{Suite: emm.New()}}
+	v := &archive.EvidenceVerifier{Sealer: cli.NewChecker()}
 	if len(a.Directory) > 0 {
 		dirs, err := a.trustedDirectories()
 		if err != nil {

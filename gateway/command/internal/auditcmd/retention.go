@@ -7,12 +7,10 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
-	"net/http"
 	"os"
 	"strconv"
 	"strings"
 
-	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command/internal/cli"
@@ -31,7 +29,7 @@ type retentionPlan struct{ cli.RemoteList }
 
 // Run prints what an order would delete.
 func (r *retentionPlan) Run(ctx context.Context, p *cli.Program) error {
-	plan, err := cli.FetchAnswer[admin.DeletionPlan](ctx, p, r.Remote, http.MethodGet, admin.RetentionPath+"/plan", nil)
+	plan, err := cli.GetAnswer[admin.DeletionPlan](ctx, p, r.Remote, admin.RetentionPath+"/plan")
 	switch {
 	case err != nil:
 		return err
@@ -57,7 +55,7 @@ type retentionStatus struct{ cli.RemoteList }
 
 // Run prints the setting and the last deletion. Error: ErrDoubtful while the deletion is unfinished.
 func (r *retentionStatus) Run(ctx context.Context, p *cli.Program) error {
-	status, err := cli.FetchAnswer[admin.Retention](ctx, p, r.Remote, http.MethodGet, admin.RetentionPath, nil)
+	status, err := cli.GetAnswer[admin.Retention](ctx, p, r.Remote, admin.RetentionPath)
 	if err != nil {
 		return err
 	}
@@ -136,7 +134,7 @@ func checkAuditDeletion(
 	err = cli.Errorf("%w: it belongs to another region / 属于其他统筹区", archive.ErrDeletion)
 	for _, d := range directories {
 		if o.Region == r.Region && err != nil {
-			err = o.Verify(cli.SignatureChecker{Suite: emm.New()}, d)
+			err = o.Verify(cli.NewChecker(), d)
 		}
 	}
 	if err = cmp.Or(err, o.Audit.CheckStart(r.First, hex.EncodeToString(r.Before[:]))); err != nil {

@@ -25,8 +25,6 @@ import (
 	"gongji/gateway/internal/support/textfile"
 )
 
-func newChecker() cli.SignatureChecker { return cli.SignatureChecker{Suite: emm.New()} }
-
 // ReadSignedBy reads a directory that the roots have signed.
 func ReadSignedBy(s cli.SignatureChecker, roots federation.Roots, path string) (*federation.Directory, error) {
 	return cli.ParseFile(path, federation.DirectoryMax, func(signed []byte) (*federation.Directory, error) {
@@ -78,7 +76,7 @@ func (c *dirSign) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	s := newChecker()
+	s := cli.NewChecker()
 	d, err := federation.LoadDirectory(s.Hash, envelope)
 	if err != nil {
 		return cli.Errorf("%s: %w", c.File, err)
@@ -115,7 +113,7 @@ func (c *dirSign) Run(ctx context.Context, p *cli.Program) error {
 func (c *dirSign) signVersion(
 	p *cli.Program, sets []federation.Roots, envelope []byte, sign federation.SignFunc,
 ) error {
-	s := newChecker()
+	s := cli.NewChecker()
 	signed, err := federation.CountersignDirectory(s.Hash, envelope, sign)
 	if err != nil {
 		return err
@@ -295,7 +293,7 @@ func (c *dirVerify) Run(p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	s := newChecker()
+	s := cli.NewChecker()
 	var previous *federation.Directory
 	var before federation.DirectoryData
 	if c.Previous != "" {
@@ -344,7 +342,7 @@ func (c *dirPublish) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	s := newChecker()
+	s := cli.NewChecker()
 	d, err := federation.ParseDirectory(s, roots, signed, nil, p.Now())
 	if err != nil {
 		return cli.Errorf("failed to publish %s: %w", c.File, err)

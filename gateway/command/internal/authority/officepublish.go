@@ -74,7 +74,7 @@ func (c *officePublish) finish(p *cli.Program, roots federation.Roots, isNew boo
 	if err != nil {
 		return err
 	}
-	roots = d.RootChain().Current(newChecker(), roots)
+	roots = d.RootChain().Current(cli.NewChecker(), roots)
 	if err = c.writePublishedRoots(roots); err == nil && len(d.RootChain()) > 0 {
 		err = cli.ReplaceFile(c.Path(RootsName), encodeRoots(roots), cli.PublicMode)
 	}
@@ -148,7 +148,7 @@ func (c *officePublish) checkDraft(p *cli.Program, roots federation.Roots) error
 		return err
 	}
 	before, after := r.live.Data(), d.Data()
-	if err = root.CheckRoots(newChecker(), roots, &before, &after); err != nil {
+	if err = root.CheckRoots(cli.NewChecker(), roots, &before, &after); err != nil {
 		return err
 	}
 	if err = r.rehearse(after); err != nil {

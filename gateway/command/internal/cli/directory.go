@@ -45,3 +45,6 @@ func (SignatureChecker) Seal(_, _, _ []byte) ([]byte, []byte, error) {
 
 // Open always returns crypto.ErrNoKey.
 func (SignatureChecker) Open(_ string, _, _, _ []byte) ([]byte, error) { return nil, crypto.ErrNoKey }
+
+// NewChecker returns the checker with the default library.
+func NewChecker() SignatureChecker { return SignatureChecker{Suite: emm.New()} }

@@ -90,6 +90,11 @@ func FetchAnswer[T any](ctx context.Context, p *Program, r Remote, method, path 
 	return decodeAnswer[T](r.DoJSON(ctx, p, method, path, body))
 }
 
+// GetAnswer is FetchAnswer with the method GET.
+func GetAnswer[T any](ctx context.Context, p *Program, r Remote, path string) (T, error) {
+	return FetchAnswer[T](ctx, p, r, http.MethodGet, path, nil)
+}
+
 func decodeAnswer[T any](data []byte, err error) (T, error) {
 	var out T
 	if err != nil {

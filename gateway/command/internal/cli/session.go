@@ -65,7 +65,7 @@ func (w *Whoami) Run(ctx context.Context, p *Program) error {
 	if w.WantsJSON() {
 		return w.CopyAnswer(ctx, p, "/admin/v1/whoami")
 	}
-	who, err := FetchAnswer[admin.Caller](ctx, p, w.Remote, http.MethodGet, "/admin/v1/whoami", nil)
+	who, err := GetAnswer[admin.Caller](ctx, p, w.Remote, "/admin/v1/whoami")
 	if err != nil {
 		return err
 	}

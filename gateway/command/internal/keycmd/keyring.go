@@ -41,7 +41,7 @@ func (l *keyringList) Run(ctx context.Context, p *cli.Program) error {
 	if l.WantsJSON() {
 		return l.CopyAnswer(ctx, p, "/admin/v1/keyring")
 	}
-	all, err := cli.FetchAnswer[admin.Keyring](ctx, p, l.Remote, http.MethodGet, "/admin/v1/keyring", nil)
+	all, err := cli.GetAnswer[admin.Keyring](ctx, p, l.Remote, "/admin/v1/keyring")
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (l *keyringNodes) Run(ctx context.Context, p *cli.Program) error {
 	if l.WantsJSON() {
 		return l.CopyAnswer(ctx, p, nodeKeysPath)
 	}
-	all, err := cli.FetchAnswer[admin.RegionKeys](ctx, p, l.Remote, http.MethodGet, nodeKeysPath, nil)
+	all, err := cli.GetAnswer[admin.RegionKeys](ctx, p, l.Remote, nodeKeysPath)
 	if err != nil {
 		return err
 	}
@@ -126,7 +126,7 @@ func (d *keyringDestructions) Run(ctx context.Context, p *cli.Program) error {
 	if d.WantsJSON() {
 		return d.CopyAnswer(ctx, p, "/admin/v1/keyring/destroyed")
 	}
-	all, err := cli.FetchAnswer[admin.Destructions](ctx, p, d.Remote, http.MethodGet, "/admin/v1/keyring/destroyed", nil)
+	all, err := cli.GetAnswer[admin.Destructions](ctx, p, d.Remote, "/admin/v1/keyring/destroyed")
 	if err != nil {
 		return err
 	}

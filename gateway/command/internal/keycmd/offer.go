@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"net/http"
 	"slices"
 	"time"
 
@@ -41,7 +40,7 @@ func (c *keyringOffer) Run(ctx context.Context, p *cli.Program) error {
 		return cli.RefuseWith("%s has no signing key and no encryption key: check --keys",
 			"%s 中没有签名密钥和加密密钥：请核对 --keys", c.Keys)
 	}
-	all, err := cli.FetchAnswer[admin.RegionKeys](ctx, p, c.Remote, http.MethodGet, nodeKeysPath, nil)
+	all, err := cli.GetAnswer[admin.RegionKeys](ctx, p, c.Remote, nodeKeysPath)
 	if err != nil {
 		return err
 	}

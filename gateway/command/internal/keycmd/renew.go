@@ -56,7 +56,7 @@ func (c *keysRenew) Run(ctx context.Context, p *cli.Program) error {
 }
 
 func (c *keysRenew) fetchRequest(ctx context.Context, p *cli.Program) (admin.Renewal, error) {
-	r, err := cli.FetchAnswer[admin.Renewal](ctx, p, c.Remote, http.MethodGet, admin.RenewalPath, nil)
+	r, err := cli.GetAnswer[admin.Renewal](ctx, p, c.Remote, admin.RenewalPath)
 	switch {
 	case err != nil:
 		return r, backoff.Permanent(err)

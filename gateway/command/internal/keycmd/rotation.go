@@ -51,7 +51,7 @@ type rotationOrder struct {
 // send fills in the name, because an older node requires it even with a session.
 func (o *rotationOrder) send(ctx context.Context, p *cli.Program, path, use string) error {
 	if o.Operator == "" {
-		who, err := cli.FetchAnswer[admin.Caller](ctx, p, o.Remote, http.MethodGet, "/admin/v1/whoami", nil)
+		who, err := cli.GetAnswer[admin.Caller](ctx, p, o.Remote, "/admin/v1/whoami")
 		if err != nil {
 			return err
 		}

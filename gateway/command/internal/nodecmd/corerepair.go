@@ -39,6 +39,6 @@ func (r *coreRepair) Run(ctx context.Context, p *cli.Program) error {
 	if !errors.Is(err, cli.ErrWaits) || json.Unmarshal(data, &pending) != nil {
 		return err
 	}
-	act, unread := cli.FetchAnswer[admin.Act](ctx, p, r.Remote, http.MethodGet, cli.ActsPath+"/"+pending.ID, nil)
+	act, unread := cli.GetAnswer[admin.Act](ctx, p, r.Remote, cli.ActsPath+"/"+pending.ID)
 	return errors.Join(err, unread, p.Print("%s", cli.FormatTable(p.Out.ExplainSummary(act.Summary))))
 }

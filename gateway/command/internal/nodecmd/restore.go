@@ -13,7 +13,6 @@ import (
 
 	"gongji/consensus"
 	"gongji/consensus/raftlog"
-	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/config"
@@ -58,7 +57,7 @@ func (b backupChoice) readTrust(c config.Config) (*backups.Trust, error) {
 		return nil, err
 	}
 	t := &backups.Trust{
-		Region: c.Region, Roots: roots, Checker: cli.SignatureChecker{Suite: emm.New()},
+		Region: c.Region, Roots: roots, Checker: cli.NewChecker(),
 		NeedsSignature: c.Backup.Target != "", AcceptsUnsigned: b.Unsigned,
 	}
 	// The node's own directories only add to what the target has, so they may be missing.

@@ -192,7 +192,7 @@ func (c *Status) askMembers(ctx context.Context, first *nodeStatus) []*nodeStatu
 		other.Session, _ = c.TokenFile() // without one the first node has asked for none
 		asking.Go(func() {
 			quiet := &cli.Program{Stdout: io.Discard, Stderr: io.Discard} // the leader tells who is away
-			s, err := cli.FetchAnswer[nodeStatus](ctx, quiet, other, http.MethodGet, statusPath, nil)
+			s, err := cli.GetAnswer[nodeStatus](ctx, quiet, other, statusPath)
 			if err == nil && s.Log.ID == m.ID {
 				answers[i] = &s
 			}

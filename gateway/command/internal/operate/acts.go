@@ -36,7 +36,7 @@ func (l *actList) Run(ctx context.Context, p *cli.Program) error {
 	if l.WantsJSON() {
 		return l.CopyAnswer(ctx, p, cli.ActsPath)
 	}
-	all, err := cli.FetchAnswer[admin.Acts](ctx, p, l.Remote, http.MethodGet, cli.ActsPath, nil)
+	all, err := cli.GetAnswer[admin.Acts](ctx, p, l.Remote, cli.ActsPath)
 	if err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ type actDecision struct {
 // Run prints the summary, asks, and sends the decision. The node's call has the same name as the command.
 func (d *actDecision) Run(ctx context.Context, p *cli.Program, command *kong.Context) error {
 	path := cli.ActsPath + "/" + url.PathEscape(d.ID)
-	a, err := cli.FetchAnswer[admin.Act](ctx, p, d.Remote, http.MethodGet, path, nil)
+	a, err := cli.GetAnswer[admin.Act](ctx, p, d.Remote, path)
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ package operate
 
 import (
 	"context"
-	"net/http"
 	"net/url"
 
 	"gongji/gateway/client/admin"
@@ -24,7 +23,7 @@ type alarmList struct{ cli.RemoteList }
 
 // Run prints the open alarms, oldest first.
 func (l *alarmList) Run(ctx context.Context, p *cli.Program) error {
-	work, err := cli.FetchAnswer[admin.Work](ctx, p, l.Remote, http.MethodGet, alarmsPath, nil)
+	work, err := cli.GetAnswer[admin.Work](ctx, p, l.Remote, alarmsPath)
 	if err != nil {
 		return err
 	}
@@ -50,7 +49,7 @@ func (s *alarmShow) Run(ctx context.Context, p *cli.Program) error {
 	if s.WantsJSON() {
 		return s.CopyAnswer(ctx, p, s.path())
 	}
-	a, err := cli.FetchAnswer[admin.Alarm](ctx, p, s.Remote, http.MethodGet, s.path(), nil)
+	a, err := cli.GetAnswer[admin.Alarm](ctx, p, s.Remote, s.path())
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,6 @@ package operate
 import (
 	"context"
 	"errors"
-	"net/http"
 	"net/url"
 	"time"
 
@@ -28,7 +27,7 @@ func (l *holdList) Run(ctx context.Context, p *cli.Program) error {
 	if l.WantsJSON() {
 		return l.CopyAnswer(ctx, p, "/admin/v1/holds/in-doubt")
 	}
-	all, err := cli.FetchAnswer[admin.HoldsInDoubt](ctx, p, l.Remote, http.MethodGet, "/admin/v1/holds/in-doubt", nil)
+	all, err := cli.GetAnswer[admin.HoldsInDoubt](ctx, p, l.Remote, "/admin/v1/holds/in-doubt")
 	if err != nil {
 		return err
 	}

@@ -71,8 +71,8 @@ func (l *linkDifferences) Run(ctx context.Context, p *cli.Program) error {
 	if l.WantsJSON() {
 		return l.CopyAnswer(ctx, p, "/admin/v1/links/"+url.PathEscape(l.Peer)+"/differences")
 	}
-	all, err := cli.FetchAnswer[admin.Differences](ctx, p, l.Remote, http.MethodGet,
-		"/admin/v1/links/"+url.PathEscape(l.Peer)+"/differences", nil)
+	all, err := cli.GetAnswer[admin.Differences](ctx, p, l.Remote,
+		"/admin/v1/links/"+url.PathEscape(l.Peer)+"/differences")
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -27,7 +26,7 @@ func (l *linkList) Run(ctx context.Context, p *cli.Program) error {
 	if l.WantsJSON() && l.Search == "" && !l.Problems {
 		return l.CopyAnswer(ctx, p, "/admin/v1/links")
 	}
-	all, err := cli.FetchAnswer[admin.Links](ctx, p, l.Remote, http.MethodGet, "/admin/v1/links", nil)
+	all, err := cli.GetAnswer[admin.Links](ctx, p, l.Remote, "/admin/v1/links")
 	if err != nil {
 		return err
 	}

@@ -53,7 +53,7 @@ func (l *memberList) Run(ctx context.Context, p *cli.Program) error {
 	if l.Wait {
 		return awaitMembers(ctx, p, l.Remote)
 	}
-	all, err := cli.FetchAnswer[admin.Members](ctx, p, l.Remote, http.MethodGet, membersPath, nil)
+	all, err := cli.GetAnswer[admin.Members](ctx, p, l.Remote, membersPath)
 	if err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func changeMembers(ctx context.Context, p *cli.Program, r cli.Remote, path strin
 // awaitMembers prints what the change waits for, and the members at its end. The region bounds how long that takes.
 func awaitMembers(ctx context.Context, p *cli.Program, r cli.Remote) error {
 	for told := ""; ; leader.Pause(ctx, membersEvery) {
-		all, err := cli.FetchAnswer[admin.Members](ctx, p, r, http.MethodGet, membersPath, nil)
+		all, err := cli.GetAnswer[admin.Members](ctx, p, r, membersPath)
 		if err != nil {
 			return cli.Errorf("%w\nThe change continues automatically / 变更会自行继续: gateway members list --wait", err)
 		}

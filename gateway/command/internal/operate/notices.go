@@ -28,7 +28,7 @@ type noticeList struct {
 
 // Run prints each platform with its addresses.
 func (l *noticeList) Run(ctx context.Context, p *cli.Program) error {
-	all, err := cli.FetchAnswer[admin.NoticeAddresses](ctx, p, l.Remote, http.MethodGet, "/admin/v1/notices", nil)
+	all, err := cli.GetAnswer[admin.NoticeAddresses](ctx, p, l.Remote, "/admin/v1/notices")
 	switch {
 	case err != nil:
 		return err

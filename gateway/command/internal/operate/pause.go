@@ -4,7 +4,6 @@ package operate
 
 import (
 	"context"
-	"net/http"
 	"net/url"
 
 	"gongji/gateway/client/admin"
@@ -24,7 +23,7 @@ type pauseList struct{ cli.RemoteList }
 
 // Run prints the pauses.
 func (l *pauseList) Run(ctx context.Context, p *cli.Program) error {
-	all, err := cli.FetchAnswer[admin.Pauses](ctx, p, l.Remote, http.MethodGet, pausesPath, nil)
+	all, err := cli.GetAnswer[admin.Pauses](ctx, p, l.Remote, pausesPath)
 	switch {
 	case err != nil:
 		return err

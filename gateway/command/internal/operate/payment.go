@@ -70,12 +70,12 @@ func (s *paymentShow) Run(ctx context.Context, p *cli.Program) error {
 		return cli.UsageErrorf("this is not a payment ID: search with gateway payment find / 这不是支付号，请用 gateway payment find")
 	}
 	node, path := s.WithReason(s.Reason), "/admin/v1/payments/"+url.PathEscape(s.ID)
-	found, err := cli.FetchAnswer[admin.Findings](ctx, p, node, http.MethodGet, path, nil)
+	found, err := cli.GetAnswer[admin.Findings](ctx, p, node, path)
 	if err != nil {
 		return err
 	}
 	if s.Open && len(found.Payments) == 1 {
-		opened, failed := cli.FetchAnswer[admin.Persons](ctx, p, node, http.MethodGet, path+"/persons", nil)
+		opened, failed := cli.GetAnswer[admin.Persons](ctx, p, node, path+"/persons")
 		if failed != nil {
 			return failed
 		}
@@ -229,8 +229,8 @@ type paymentStuck struct {
 
 // Run prints the open work.
 func (s *paymentStuck) Run(ctx context.Context, p *cli.Program) error {
-	work, err := cli.FetchAnswer[admin.Work](ctx, p, s.WithReason(s.Reason), http.MethodGet,
-		fmt.Sprintf("/admin/v1/work?overdue=%t", s.Overdue), nil)
+	work, err := cli.GetAnswer[admin.Work](ctx, p, s.WithReason(s.Reason),
+		fmt.Sprintf("/admin/v1/work?overdue=%t", s.Overdue))
 	if err != nil {
 		return err
 	}

@@ -160,7 +160,7 @@ func (s *recoveryShow) awaitReport(ctx context.Context, p *cli.Program) (admin.R
 			s.ReportRetry(err)
 		}
 	}
-	return cli.FetchAnswer[admin.Recovery](ctx, p, s.Remote, http.MethodGet, recoveryPath, nil)
+	return cli.GetAnswer[admin.Recovery](ctx, p, s.Remote, recoveryPath)
 }
 
 // explainWait names the peers whose operators must act, because the wait would not end without them.

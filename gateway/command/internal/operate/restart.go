@@ -37,11 +37,11 @@ func (h *handOver) findLeader(ctx context.Context, p *cli.Program) error {
 	if !h.MeansRegion() {
 		return nil
 	}
-	role, err := cli.FetchAnswer[admin.NodeRole](ctx, p, h.Remote, http.MethodGet, drainPath, nil)
+	role, err := cli.GetAnswer[admin.NodeRole](ctx, p, h.Remote, drainPath)
 	if err != nil || role.Node == role.Leader {
 		return err
 	}
-	all, err := cli.FetchAnswer[admin.Members](ctx, p, h.Remote, http.MethodGet, membersPath, nil)
+	all, err := cli.GetAnswer[admin.Members](ctx, p, h.Remote, membersPath)
 	for _, m := range all.Members {
 		if m.ID == role.Leader {
 			h.PreferNode(m.Admin)

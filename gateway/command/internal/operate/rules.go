@@ -189,7 +189,7 @@ func (l *rulesList) Run(ctx context.Context, p *cli.Program) error {
 	if l.WantsJSON() {
 		return l.CopyAnswer(ctx, p, "/admin/v1/rules")
 	}
-	all, err := cli.FetchAnswer[admin.RulesVersions](ctx, p, l.Remote, http.MethodGet, "/admin/v1/rules", nil)
+	all, err := cli.GetAnswer[admin.RulesVersions](ctx, p, l.Remote, "/admin/v1/rules")
 	if err != nil {
 		return err
 	}

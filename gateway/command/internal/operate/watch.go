@@ -59,7 +59,7 @@ type Watch struct {
 
 // Run follows the node until ctx ends, also over its restart.
 func (c *Watch) Run(ctx context.Context, p *cli.Program) error {
-	o, err := cli.FetchAnswer[admin.Overview](ctx, p, c.Remote, http.MethodGet, "/admin/v1/overview", nil)
+	o, err := cli.GetAnswer[admin.Overview](ctx, p, c.Remote, "/admin/v1/overview")
 	if err == nil {
 		err = c.printOverview(p, &o)
 	}

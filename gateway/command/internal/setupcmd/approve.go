@@ -76,10 +76,9 @@ func (c *regionApprove) Run(ctx context.Context, p *cli.Program) error {
 	if plan.Restore == nil { // A restore may be a practice, or may still be rejected.
 		err = followPlan(p, who.Profile, url, plan)
 	} else if progress.Waiting.EN == "" {
-		progress.Waiting = bilingual.Text{
-			EN: "The first node now checks the backup and restores it. Run gateway status there to see the result.",
-			ZH: "第一个节点现在会检查并还原备份。请在该节点执行 gateway status 查看结果。",
-		}
+		progress.Waiting = bilingual.Format(
+			"The first node now checks the backup and restores it. Run gateway status there to see the result.",
+			"第一个节点现在会检查并还原备份。请在该节点执行 gateway status 查看结果。")
 	}
 	return errors.Join(err, p.Print("Your approval is recorded. / 您的批准已记录。\n"), nodecmd.PrintWaiting(p, progress.Waiting))
 }

@@ -234,7 +234,7 @@ func (c *regionInit) checkRules(p *cli.Program) error {
 
 func (c *regionInit) convertPeople(ctx context.Context, p *cli.Program) ([]byte, error) {
 	var list config.People
-	err := c.CheckFile(ctx, p, bilingual.Text{EN: "nothing was created", ZH: "未生成任何文件"},
+	err := c.CheckFile(ctx, p, bilingual.Format("nothing was created", "未生成任何文件"),
 		func(choice spreadsheet.Choice, refusals *spreadsheet.Refusals) (spreadsheet.About, error) {
 			list.People = nil
 			sum, err := peoplefile.File{Path: c.People, Choice: choice}.Each(refusals, func(_ int, who config.Person) error {

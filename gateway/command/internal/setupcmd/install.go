@@ -118,7 +118,7 @@ func (c *regionInstall) readReply(ctx context.Context, p *cli.Program, d *setup.
 
 // checkListing checks that a directory is acceptable, and lists the keys of an offer.
 func checkListing(p *cli.Program, roots federation.Roots, signed []byte, offer federation.Member) error {
-	d, err := federation.ReadDirectory(cli.SignatureChecker{Suite: emm.New()}, roots, signed, nil)
+	d, err := federation.ReadDirectory(cli.NewChecker(), roots, signed, nil)
 	if err != nil {
 		return err
 	}

@@ -93,7 +93,7 @@ func (c *regionJoin) readAnswer(p *cli.Program) (federation.Roots, *federation.D
 	if err != nil {
 		return roots, nil, err
 	}
-	d, err := authority.ReadSignedBy(cli.SignatureChecker{Suite: emm.New()}, roots, c.Path(authority.DirectoryName))
+	d, err := authority.ReadSignedBy(cli.NewChecker(), roots, c.Path(authority.DirectoryName))
 	if err == nil {
 		err = kafkacmd.AcceptDirectory(p, d, nil, true)
 	}

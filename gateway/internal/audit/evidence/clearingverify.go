@@ -302,9 +302,9 @@ func (x *clearingCheck) sayVotes(all []Signature, dir *federation.Directory, at 
 			votes++
 		}
 	}
-	result := bilingual.Text{EN: "which makes it final", ZH: "该结算已最终确定"}
+	result := bilingual.Format("which makes it final", "该结算已最终确定")
 	if votes <= voters/2 {
-		result = bilingual.Text{EN: "which does not prove that it is final", ZH: "不足以证明该结算已最终确定"}
+		result = bilingual.Format("which does not prove that it is final", "不足以证明该结算已最终确定")
 	}
 	x.say(at, x.self, "%d of %d members have stored settlement %d, %s (signed by each)",
 		"%[2]d 个成员中有 %[1]d 个已保存第 %[3]d 号结算，%[4]s（各成员签名）", votes, voters, number, result)
@@ -331,9 +331,9 @@ func (x *clearingCheck) checkTransfers(s *Settlement, h *ledger.SettlementHead, 
 		if _, ok := byReference[e.Transfer]; !ok || !parseDay(e.Day).Valid() || e.Fen <= 0 {
 			return invalidf("a bank entry is malformed, or belongs to another transfer")
 		}
-		way := bilingual.Text{EN: "paid", ZH: "付出"}
+		way := bilingual.Format("paid", "付出")
 		if e.Incoming {
-			way = bilingual.Text{EN: "received", ZH: "收到"}
+			way = bilingual.Format("received", "收到")
 		}
 		x.sayOwnWord("the bank entry %q of %s has %s %s for the transfer %s. The bank has signed nothing",
 			"银行流水 %q（%s）%s %s 元，对应划款 %s。银行未对此签名", e.Serial, e.Day, way, yuan(e.Fen), e.Transfer)
@@ -353,16 +353,16 @@ func (x *clearingCheck) checkMark(s *Signed, transfers map[string]ledger.Transfe
 	if err != nil {
 		return err
 	}
-	side, act := t.From, bilingual.Text{EN: "paid", ZH: "已支付"}
+	side, act := t.From, bilingual.Format("paid", "已支付")
 	if m.Received {
-		side, act = t.To, bilingual.Text{EN: "received", ZH: "已收到"}
+		side, act = t.To, bilingual.Format("received", "已收到")
 	}
 	if dir.Successor(m.Signer) != dir.Successor(side) {
 		return invalidf("%s has signed the side of %s in the transfer %s", m.Signer, side, reference)
 	}
-	verb := bilingual.Text{EN: "confirms", ZH: "确认"}
+	verb := bilingual.Format("confirms", "确认")
 	if m.Reversed {
-		verb = bilingual.Text{EN: "takes back", ZH: "撤回此前的确认："}
+		verb = bilingual.Format("takes back", "撤回此前的确认：")
 	}
 	x.say(m.By.At, m.Signer, "%[1]s %[2]s that it has %[3]s the transfer %[4]s, bank entry %[5]q (signed by %[1]s)",
 		"%[1]s %[2]s%[3]s划款 %[4]s，银行流水 %[5]q（%[1]s 签名）", m.Signer, verb, act, reference, m.Serial)

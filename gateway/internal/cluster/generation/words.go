@@ -54,13 +54,12 @@ const PracticeNotice = "this is a practice restore: it serves reads only, and do
 	"system, platforms or the backup target / 这是恢复演练：仅提供查询，不连接其他统筹区、核心系统、平台和备份目标"
 
 func starting() bilingual.Text {
-	return bilingual.Text{EN: "the node is checking the region's history", ZH: "节点正在核对本统筹区的历史"}
+	return bilingual.Format("the node is checking the region's history", "节点正在核对本统筹区的历史")
 }
 
 func listening() bilingual.Text {
-	return bilingual.Text{
-		EN: "the new region is checking whether its peers know an earlier history", ZH: "新统筹区正在向其他统筹区确认是否已有历史",
-	}
+	return bilingual.Format(
+		"the new region is checking whether its peers know an earlier history", "新统筹区正在向其他统筹区确认是否已有历史")
 }
 
 func describeEarlierHistory(witness bilingual.Text) bilingual.Text {
@@ -128,7 +127,7 @@ func (p Place) describeOutdated(missing string, in ledger.InForce) error {
 
 func (p Place) name() bilingual.Text {
 	if p.IsTarget {
-		return bilingual.Text{EN: "the backup target", ZH: "备份目标"}
+		return bilingual.Format("the backup target", "备份目标")
 	}
-	return bilingual.Text{EN: "the core system", ZH: "核心系统"}
+	return bilingual.Format("the core system", "核心系统")
 }

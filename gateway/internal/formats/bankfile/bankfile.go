@@ -190,8 +190,7 @@ func tooLong() error {
 }
 
 func exportAgain() bilingual.Text {
-	return bilingual.Text{
-		EN: "export the whole statement from the bank again, without a filter, and do not edit it",
-		ZH: "请从银行重新导出完整的对账单，不要筛选或修改",
-	}
+	return bilingual.Format(
+		"export the whole statement from the bank again, without a filter, and do not edit it",
+		"请从银行重新导出完整的对账单，不要筛选或修改")
 }

@@ -167,7 +167,7 @@ func (r *reader) readAmounts(b *booking) {
 }
 
 func noAmount() bilingual.Text {
-	return bilingual.Text{EN: "the row has no amount", ZH: "本行没有金额"}
+	return bilingual.Format("the row has no amount", "本行没有金额")
 }
 
 func (r *reader) readSides(b *booking) {
@@ -180,11 +180,10 @@ func (r *reader) readSides(b *booking) {
 	case out.Omitted() && in.Omitted():
 		r.Keep(out.Refuse(noAmount(), exportAgain()))
 	case debit != 0 && credit != 0:
-		r.Keep(in.Refuse(bilingual.Text{EN: "the row has both a debit and a credit", ZH: "本行同时有借方和贷方金额"}, exportAgain()))
+		r.Keep(in.Refuse(bilingual.Format("the row has both a debit and a credit", "本行同时有借方和贷方金额"), exportAgain()))
 	case both != 0 && both != b.value && both != -b.value, b.value > 0 && side != "" && b.isDebit != (side == fieldDebit):
-		r.Keep(out.Refuse(bilingual.Text{
-			EN: "the debit and the credit contradict the row's amount or direction", ZH: "借方、贷方金额与本行的交易金额或借贷标志不一致",
-		}, exportAgain()))
+		r.Keep(out.Refuse(bilingual.Format(
+			"the debit and the credit contradict the row's amount or direction", "借方、贷方金额与本行的交易金额或借贷标志不一致"), exportAgain()))
 	}
 }
 
@@ -199,10 +198,9 @@ func (r *reader) readSerial(b *booking) string {
 	case b.hasBalance:
 		return b.Day.String() + "T" + b.clock + "/" + b.balance.String()
 	case b.value != 0:
-		r.Keep(c.Refuse(bilingual.Text{
-			EN: "the row has neither a serial number nor a balance, so it could be counted twice",
-			ZH: "本行既没有流水号也没有余额，无法防止重复计入",
-		}, bilingual.Text{EN: "export the statement with one of these columns", ZH: "请导出带有流水号或余额的对账单"}))
+		r.Keep(c.Refuse(bilingual.Format(
+			"the row has neither a serial number nor a balance, so it could be counted twice",
+			"本行既没有流水号也没有余额，无法防止重复计入"), bilingual.Format("export the statement with one of these columns", "请导出带有流水号或余额的对账单")))
 	}
 	return serial
 }
@@ -261,8 +259,8 @@ func (r *reader) noteAccount(number string, row int) error {
 		return &spreadsheet.RowError{Row: row, Reason: longAccount(), Fix: exportAgain()}
 	case r.account != "" && !SameAccount(r.account, number):
 		return &spreadsheet.RowError{
-			Row: row, Reason: bilingual.Text{EN: "the file has more than one own account", ZH: "文件中有多个本方账号"},
-			Fix: bilingual.Text{EN: "export the statement of the clearing account alone", ZH: "请单独导出清算账户的对账单"},
+			Row: row, Reason: bilingual.Format("the file has more than one own account", "文件中有多个本方账号"),
+			Fix: bilingual.Format("export the statement of the clearing account alone", "请单独导出清算账户的对账单"),
 		}
 	case r.account == "" || !strings.Contains(number, "*"):
 		r.account, r.accountRow = number, cmp.Or(r.accountRow, row)
@@ -278,8 +276,8 @@ var (
 
 func otherCurrency(row int) error {
 	return &spreadsheet.RowError{
-		Row: row, Reason: bilingual.Text{EN: "the currency is not CNY", ZH: "币种不是人民币"},
-		Fix: bilingual.Text{EN: "export the statement of the clearing account in CNY", ZH: "请导出清算账户的人民币对账单"},
+		Row: row, Reason: bilingual.Format("the currency is not CNY", "币种不是人民币"),
+		Fix: bilingual.Format("export the statement of the clearing account in CNY", "请导出清算账户的人民币对账单"),
 	}
 }
 

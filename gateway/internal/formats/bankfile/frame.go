@@ -293,8 +293,8 @@ func setDay(day *date.Date, text string, row int) error {
 	stated, err := spreadsheet.Cell{Row: row, Text: text}.Date()
 	if err == nil && *day != 0 && *day != stated {
 		return &spreadsheet.RowError{
-			Row: row, Reason: bilingual.Text{EN: "the file states more than one period", ZH: "文件中有多个不同的起止日期"},
-			Fix: bilingual.Text{EN: "save each statement as its own file", ZH: "请把每份对账单分别存为单独的文件"},
+			Row: row, Reason: bilingual.Format("the file states more than one period", "文件中有多个不同的起止日期"),
+			Fix: bilingual.Format("save each statement as its own file", "请把每份对账单分别存为单独的文件"),
 		}
 	}
 	*day = stated
@@ -306,6 +306,6 @@ func (r *reader) checkPeriod(row int) error {
 		return nil
 	}
 	return &spreadsheet.RowError{
-		Row: row, Reason: bilingual.Text{EN: "the period ends before it begins", ZH: "截止日期早于起始日期"}, Fix: exportAgain(),
+		Row: row, Reason: bilingual.Format("the period ends before it begins", "截止日期早于起始日期"), Fix: exportAgain(),
 	}
 }

@@ -52,7 +52,7 @@ func (r *reader) checkSize() error {
 	for i := range r.rows {
 		if sum += max(r.rows[i].value, -r.rows[i].value); sum > turnoverMax {
 			return &spreadsheet.RowError{
-				Row: r.rows[i].Row, Reason: bilingual.Text{EN: "the sum of the amounts is too large", ZH: "金额之和过大"},
+				Row: r.rows[i].Row, Reason: bilingual.Format("the sum of the amounts is too large", "金额之和过大"),
 				Fix: exportAgain(),
 			}
 		}
@@ -112,34 +112,29 @@ func (r *reader) chooseReading() (reading, error) {
 		return plain, nil
 	}
 	return plain, &spreadsheet.RowError{
-		Row: r.rows[negative].Row, Question: askSigns(), Reason: bilingual.Text{
-			EN: "all debits are negative, so they may be payments or reversals", ZH: "借方金额全为负数，无法区分支出与红字冲正",
-		}, Fix: bilingual.Text{
-			EN: "confirm the sign with a mapping, or export the statement with its opening balance and balances",
-			ZH: "请用映射确认负号的含义，或导出带期初余额和余额的对账单",
-		},
+		Row: r.rows[negative].Row, Question: askSigns(), Reason: bilingual.Format(
+			"all debits are negative, so they may be payments or reversals", "借方金额全为负数，无法区分支出与红字冲正"), Fix: bilingual.Format(
+			"confirm the sign with a mapping, or export the statement with its opening balance and balances",
+			"请用映射确认负号的含义，或导出带期初余额和余额的对账单"),
 	}
 }
 
 func askSigns() *mapping.Question {
 	q := &mapping.Question{
-		Text: bilingual.Text{EN: "How does the statement mark outgoing money?", ZH: "对账单如何表示支出？"},
+		Text: bilingual.Format("How does the statement mark outgoing money?", "对账单如何表示支出？"),
 		Open: []mapping.Decision{{Section: mapping.Outflow, Value: mapping.Open}},
 	}
-	q.Add(mapping.Negative, bilingual.Text{
-		EN: "all outgoing amounts have a minus sign, and all others are incoming", ZH: "支出都带负号，其余都是收入",
-	})
+	q.Add(mapping.Negative, bilingual.Format(
+		"all outgoing amounts have a minus sign, and all others are incoming", "支出都带负号，其余都是收入"))
 	return q
 }
 
 // askDirection returns the error of a file with one column of amounts, which may have a direction in an unknown column.
 func (r *reader) askDirection(plain reading) error {
-	e := r.direction.Refuse(bilingual.Text{
-		EN: "the file does not show whether the amounts are incoming or outgoing", ZH: "无法确定各金额是收入还是支出",
-	}, bilingual.Text{
-		EN: "map the column with the direction, or confirm that outgoing amounts have a minus sign",
-		ZH: "请映射借贷标志列，或确认支出都带负号",
-	})
+	e := r.direction.Refuse(bilingual.Format(
+		"the file does not show whether the amounts are incoming or outgoing", "无法确定各金额是收入还是支出"), bilingual.Format(
+		"map the column with the direction, or confirm that outgoing amounts have a minus sign",
+		"请映射借贷标志列，或确认支出都带负号"))
 	if plain.checks > 2*plain.breaks && r.contradicts == 0 { // most balances agree, so a row is missing
 		return plain.first
 	}
@@ -321,10 +316,9 @@ func (r *reader) completePeriod(s *Statement) error {
 		if b.Day < s.From || s.Until != 0 && b.Day > s.Until {
 			return &spreadsheet.RowError{Row: b.Row, Reason: bilingual.Format(
 				"the day %s is outside the period in the title", "日期%s不在标题的起止日期之内", b.Day,
-			), Fix: bilingual.Text{
-				EN: "export the statement again, or map the column with the day of booking as date",
-				ZH: "请重新导出对账单，或把记账日期所在的列映射为 date",
-			}}
+			), Fix: bilingual.Format(
+				"export the statement again, or map the column with the day of booking as date",
+				"请重新导出对账单，或把记账日期所在的列映射为 date")}
 		}
 		first, last = min(cmp.Or(first, b.Day), b.Day), max(last, b.Day)
 	}

@@ -85,12 +85,12 @@ func (r *reader) readCode() string {
 	id := width.Fold.String(c.Text)
 	switch first := r.rows[id]; {
 	case !policy.ValidInstitutionCode(id):
-		r.Keep(c.Refuse(bilingual.Text{EN: "a code must have 1 to 32 letters and digits", ZH: "代码须为1至32位字母或数字"},
-			bilingual.Text{EN: "write it as the platforms send it, such as H31011500001", ZH: "请按平台上送的代码填写，如H31011500001"}))
+		r.Keep(c.Refuse(bilingual.Format("a code must have 1 to 32 letters and digits", "代码须为1至32位字母或数字"),
+			bilingual.Format("write it as the platforms send it, such as H31011500001", "请按平台上送的代码填写，如H31011500001")))
 	case first > 0:
 		r.Keep(c.Refuse(bilingual.Text{
 			EN: fmt.Sprintf("row %d already has this code", first), ZH: fmt.Sprintf("与第%d行的代码重复", first),
-		}, bilingual.Text{EN: "keep one row for each institution", ZH: "每家机构只保留一行"}))
+		}, bilingual.Format("keep one row for each institution", "每家机构只保留一行")))
 	default:
 		r.rows[id] = r.Number
 		r.noteNumber(c, id)
@@ -112,13 +112,11 @@ func (r *reader) noteNumber(c spreadsheet.Cell, id string) {
 func (r *reader) checkLeadingZeros(refusals *spreadsheet.Refusals) {
 	for _, c := range r.numbers {
 		if len(c.Text) < r.longest {
-			refusals.Add(c.Refuse(bilingual.Text{
-				EN: "the code is shorter than other numeric codes, so a spreadsheet may have dropped its leading zeros",
-				ZH: "该代码短于其他纯数字代码，开头的0可能已被表格软件去掉",
-			}, bilingual.Text{
-				EN: "format the column as text and copy the codes again; if the code is right, put an apostrophe (') before it",
-				ZH: "请把该列设为“文本”格式并重新复制代码；如代码无误，请在其前面加半角单引号（'）",
-			}))
+			refusals.Add(c.Refuse(bilingual.Format(
+				"the code is shorter than other numeric codes, so a spreadsheet may have dropped its leading zeros",
+				"该代码短于其他纯数字代码，开头的0可能已被表格软件去掉"), bilingual.Format(
+				"format the column as text and copy the codes again; if the code is right, put an apostrophe (') before it",
+				"请把该列设为“文本”格式并重新复制代码；如代码无误，请在其前面加半角单引号（'）")))
 		}
 	}
 }
@@ -127,21 +125,20 @@ func (r *reader) readEntry(id string) policy.Designation {
 	name := r.Cell("name")
 	d := policy.Designation{Institution: policy.Institution{Code: id, Name: joinLines(name.Text)}}
 	if name.Omitted() || !policy.ValidInstitutionName(d.Name) {
-		r.Keep(name.Refuse(bilingual.Text{EN: "a name must have 1 to 100 visible characters", ZH: "名称须为1至100个可见字符"},
-			bilingual.Text{EN: "write the institution's name", ZH: "请填写机构名称"}))
+		r.Keep(name.Refuse(bilingual.Format("a name must have 1 to 100 visible characters", "名称须为1至100个可见字符"),
+			bilingual.Format("write the institution's name", "请填写机构名称")))
 	} else if strings.Contains(d.Name, "?") {
-		r.Keep(name.Refuse(bilingual.Text{
-			EN: "the name has a question mark, so a character was probably lost when the file was saved",
-			ZH: "名称中有问号，保存文件时可能有字符丢失",
-		}, bilingual.Text{EN: "save the original as .xlsx, or as CSV in UTF-8", ZH: "请把原文件另存为.xlsx或“CSV UTF-8”"}))
+		r.Keep(name.Refuse(bilingual.Format(
+			"the name has a question mark, so a character was probably lost when the file was saved",
+			"名称中有问号，保存文件时可能有字符丢失"), bilingual.Format("save the original as .xlsx, or as CSV in UTF-8", "请把原文件另存为.xlsx或“CSV UTF-8”")))
 	}
 	kind, err := r.Code("kind")
 	r.Keep(err)
 	d.Kind, d.Purposes = policy.InstitutionKind(kind), r.readPurposes()
 	d.From, d.Until = r.readDate("valid_from"), r.readDate("valid_until")
 	if d.Until != 0 && d.Until < d.From {
-		r.Keep(r.Cell("valid_until").Refuse(bilingual.Text{EN: "the last day is before the first", ZH: "截止日期早于生效日期"},
-			bilingual.Text{EN: "check both dates", ZH: "请核对两个日期"}))
+		r.Keep(r.Cell("valid_until").Refuse(bilingual.Format("the last day is before the first", "截止日期早于生效日期"),
+			bilingual.Format("check both dates", "请核对两个日期")))
 	}
 	return d
 }
@@ -163,7 +160,7 @@ func (r *reader) readPurposes() []policy.Purpose {
 	for _, word := range words {
 		purpose, err := r.CodeOf("purposes", word)
 		if e, ok := errors.AsType[*spreadsheet.RowError](err); ok {
-			e.Reason = bilingual.Text{EN: "a purpose is missing, unknown or never allowed", ZH: "缺少用途，或用途无法识别、不得开通"}
+			e.Reason = bilingual.Format("a purpose is missing, unknown or never allowed", "缺少用途，或用途无法识别、不得开通")
 		}
 		r.Keep(err)
 		list = append(list, policy.Purpose(purpose))

@@ -68,9 +68,9 @@ func (f *Facts) parseNumbers() (numbers, error) {
 
 // explainLimits says each limit that was in force with its numbers.
 func (d Decision) explainLimits(e *Explanation, n numbers) {
-	balance := bilingual.Text{EN: "balance", ZH: "账户余额"}
+	balance := bilingual.Format("balance", "账户余额")
 	if d.Facts.FromVirtualLimit {
-		balance = bilingual.Text{EN: "remaining virtual limit", ZH: "虚拟额度余额"}
+		balance = bilingual.Format("remaining virtual limit", "虚拟额度余额")
 	}
 	share, quota := percent(n.share), n.share.Of(n.opening)
 	lines := []struct {
@@ -95,7 +95,7 @@ func (d Decision) explainLimits(e *Explanation, n numbers) {
 		}
 		var mark bilingual.Text
 		if string(l.code) == d.Facts.LimitedBy {
-			mark = bilingual.Text{EN: "  <- decides", ZH: "  ← 起决定作用"}
+			mark = bilingual.Format("  <- decides", "  ← 起决定作用")
 		}
 		e.addSentence("- %s: %s, remaining %s%s", "- %[2]s，余%[3]s%[4]s", l.code, l.text, allows, mark)
 	}

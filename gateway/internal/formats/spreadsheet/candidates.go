@@ -88,7 +88,7 @@ func (l *layout) refuseAsField(c Cell, fields []*usedColumn) *RowError {
 		}
 		l.askColumn(column, proposed, slices.DeleteFunc(fields, isUnlikely)...)
 	}
-	field := bilingual.Text{EN: "a limit, an amount, a mandate or a status", ZH: "限额、金额、代缴委托或状态"}
+	field := bilingual.Format("a limit, an amount, a mandate or a status", "限额、金额、代缴委托或状态")
 	if first := column.question.Answers[0].Word; first != mapping.Ignore {
 		field = bilingual.Text{EN: first, ZH: " " + first}
 	}

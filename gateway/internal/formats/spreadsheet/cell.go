@@ -160,15 +160,15 @@ func (c Cell) valueKind() bilingual.Text {
 	}
 	switch {
 	case c.raw.is(flagNoResult):
-		return bilingual.Text{EN: "a formula", ZH: "公式"}
+		return bilingual.Format("a formula", "公式")
 	case c.Text == "":
-		return bilingual.Text{EN: "nothing", ZH: "空"}
+		return bilingual.Format("nothing", "空")
 	case c.isError():
-		return bilingual.Text{EN: "a formula error", ZH: "表格公式错误"}
+		return bilingual.Format("a formula error", "表格公式错误")
 	case c.raw.isDate():
-		return bilingual.Text{EN: "a date", ZH: "日期"}
+		return bilingual.Format("a date", "日期")
 	case c.isNumber():
-		return bilingual.Text{EN: "a number like 1.10101E+17", ZH: "形如1.10101E+17的数字"}
+		return bilingual.Format("a number like 1.10101E+17", "形如1.10101E+17的数字")
 	case isDigits(c.Text):
 		return bilingual.Text{EN: count + " digit" + plural, ZH: count + "位数字"}
 	}
@@ -217,7 +217,7 @@ func (c Cell) shown() (string, error) {
 	switch {
 	case c.column.use.Kind == Remarks:
 	case c.raw.isDate():
-		return text, c.Refuse(bilingual.Text{EN: "the spreadsheet has turned the value into a date", ZH: "表格软件已把该值变成日期"},
+		return text, c.Refuse(bilingual.Format("the spreadsheet has turned the value into a date", "表格软件已把该值变成日期"),
 			fixDigits())
 	case s.changesValue(), c.raw.is(flagNumber) && !s.general && !isDigits(text):
 		return text, c.shownOtherwise()
@@ -235,16 +235,14 @@ func dateText(serial decimal.Decimal, otherwise string) string {
 }
 
 func fixDigits() bilingual.Text {
-	return bilingual.Text{
-		EN: "format the column as text and copy the values from the source again", ZH: "请把该列设为“文本”格式，并从原始数据重新导入",
-	}
+	return bilingual.Format(
+		"format the column as text and copy the values from the source again", "请把该列设为“文本”格式，并从原始数据重新导入")
 }
 
 func (c Cell) lostDigits() error {
-	return c.Refuse(bilingual.Text{
-		EN: "a spreadsheet program converted the number (E notation or 15 digits), and its last digits are lost",
-		ZH: "表格软件把号码当作数值（科学计数法或只保留15位），末尾几位已丢失",
-	}, fixDigits())
+	return c.Refuse(bilingual.Format(
+		"a spreadsheet program converted the number (E notation or 15 digits), and its last digits are lost",
+		"表格软件把号码当作数值（科学计数法或只保留15位），末尾几位已丢失"), fixDigits())
 }
 
 func (c Cell) shownOtherwise() error {
@@ -266,11 +264,10 @@ func (c Cell) checkIdentifier() error {
 		return c.refuse("this is a placeholder for a missing number", "这是表示缺失的占位文字，不是号码").
 			advise("write the number, or leave the cell empty", "请填写号码，或留空")
 	case !isDigits(c.Text) && isVoidMark(fold(c.Text), false):
-		return c.Refuse(voidReason(), bilingual.Text{EN: "delete the row, or the mark", ZH: "请删除本行，或删去该标记"})
+		return c.Refuse(voidReason(), bilingual.Format("delete the row, or the mark", "请删除本行，或删去该标记"))
 	case !c.raw.is(flagText) && strings.ContainsAny(c.Text, "/.,年月JFMASOND") && reformatted.MatchString(c.Text):
-		return c.Refuse(bilingual.Text{
-			EN: "a spreadsheet has turned the number into a date or an amount", ZH: "表格软件已把号码变成日期或金额的形式",
-		},
+		return c.Refuse(bilingual.Format(
+			"a spreadsheet has turned the number into a date or an amount", "表格软件已把号码变成日期或金额的形式"),
 			bilingual.Format("%s; if it is right, put an apostrophe (') before it",
 				"%s；如无误，请在前面加半角单引号（'）", fixDigits()))
 	case len(c.Text) <= exactDigits || !isDigits(c.Text):

@@ -134,8 +134,8 @@ func (t *Table) checkSheet(s sheet) error {
 	for i := range t.layout.columns {
 		c := &t.layout.columns[i]
 		if c.hidden = s.isHiddenColumn(i); c.hidden && c.use != nil && c.use.Kind != Remarks {
-			return c.headingError(t.about.HeaderRow, bilingual.Text{EN: "the column is hidden", ZH: "该列已隐藏"},
-				bilingual.Text{EN: "unhide and check it, or delete it", ZH: "请取消隐藏并核对，或删除该列"})
+			return c.headingError(t.about.HeaderRow, bilingual.Format("the column is hidden", "该列已隐藏"),
+				bilingual.Format("unhide and check it, or delete it", "请取消隐藏并核对，或删除该列"))
 		}
 	}
 	if s.mayStrike {

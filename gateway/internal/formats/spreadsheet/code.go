@@ -125,9 +125,9 @@ func (r Row) CodeOf(name, word string) (string, error) {
 	for _, c := range u.Codes {
 		listed = append(listed, c.Value+" "+c.Words[0])
 	}
-	reason := bilingual.Text{EN: "this is not one of the accepted values", ZH: "不是可用的取值"}
+	reason := bilingual.Format("this is not one of the accepted values", "不是可用的取值")
 	if _, brackets := splitBrackets(fold(word)); len(brackets) > 0 {
-		reason = bilingual.Text{EN: "the text in brackets may change the meaning of the value", ZH: "括号中的文字可能改变该值的含义"}
+		reason = bilingual.Format("the text in brackets may change the meaning of the value", "括号中的文字可能改变该值的含义")
 	}
 	e := cell.Refuse(reason,
 		bilingual.Format("map the value, or write one of: %s", "请映射该值，或改填：%s", strings.Join(listed, ", ")))

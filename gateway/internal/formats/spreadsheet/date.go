@@ -63,7 +63,7 @@ func (c Cell) Date() (date.Date, error) {
 	if !day.Valid() || day.Year() < yearMin {
 		if c.column != nil && noLimit.MatchString(c.Text) {
 			c.question = c.column.askValue(fold(c.Text), func(q *mapping.Question) {
-				q.Add(mapping.Empty, bilingual.Text{EN: "there is no such date", ZH: "没有该日期（不限）"})
+				q.Add(mapping.Empty, bilingual.Format("there is no such date", "没有该日期（不限）"))
 			})
 		}
 		return 0, c.refuse("this is not a valid date that begins with a four-digit year", "不是以四位年份开头的有效日期").

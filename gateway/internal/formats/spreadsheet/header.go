@@ -136,23 +136,20 @@ func (t *Table) checkHeading(u *usedColumn) error {
 	hasFen := func(value string) bool { return strings.Contains(value, ".") }
 	switch {
 	case c.doubtful:
-		return t.doubtFile(c.rowError(row, bilingual.Text{
-			EN: "the text in brackets may change the meaning of the column", ZH: "表头括号中的文字可能改变该列的含义",
-		}, bilingual.Format("confirm with a mapping that the column is %s", "请用映射确认该列为%s", u.title())).
+		return t.doubtFile(c.rowError(row, bilingual.Format(
+			"the text in brackets may change the meaning of the column", "表头括号中的文字可能改变该列的含义"), bilingual.Format("confirm with a mapping that the column is %s", "请用映射确认该列为%s", u.title())).
 			asking(l.askColumn(c, "", u)))
 	case u.Kind != Amounts:
 	case c.unit != "" && !slices.Contains(units, c.unit):
 		return c.headingError(row, bilingual.Format("the unit %s cannot be converted", "无法换算单位%s", c.unit),
-			bilingual.Text{EN: "export the amounts in yuan", ZH: "请以元为单位导出金额"})
+			bilingual.Format("export the amounts in yuan", "请以元为单位导出金额"))
 	case l.lacksUnit(u):
-		return t.doubtFile(c.rowError(row, bilingual.Text{
-			EN: "another amount column is not in yuan, and this column has no unit", ZH: "另一金额列的单位不是元，而本列未注明单位",
-		}, fixUnit()).asking(askUnit("")))
+		return t.doubtFile(c.rowError(row, bilingual.Format(
+			"another amount column is not in yuan, and this column has no unit", "另一金额列的单位不是元，而本列未注明单位"), fixUnit()).asking(askUnit("")))
 	case c.isForeign && c.unit == "" &&
 		(unitSuffix.MatchString(normalize(c.heading)) || !slices.ContainsFunc(sample(t.ahead, u.at), hasFen)):
-		return t.doubtFile(c.rowError(row, bilingual.Text{
-			EN: "neither the heading nor the values show that the unit is yuan", ZH: "表头和数值都不能表明单位是元",
-		}, fixUnit()).asking(askUnit("")))
+		return t.doubtFile(c.rowError(row, bilingual.Format(
+			"neither the heading nor the values show that the unit is yuan", "表头和数值都不能表明单位是元"), fixUnit()).asking(askUnit("")))
 	case c.isForeign && c.unit == "":
 		t.learned = append(t.learned, mapping.Decision{Section: mapping.Unit, Value: yuan})
 	}
@@ -229,9 +226,8 @@ func (t *Table) checkGroupHeadings(title rawRow) {
 	for _, u := range t.layout.used {
 		word := normalize(title.cell(u.at).text)
 		if u.Kind == Amounts && otherPeriod.MatchString(word) && !strings.Contains(t.layout.columns[u.at].heading, word) {
-			t.reportAt(&t.layout.columns[u.at], title.number, t.doubtNote(word, bilingual.Text{
-				EN: "the text above the heading may change the meaning of the column", ZH: "表头上方的文字可能改变该列的含义",
-			}))
+			t.reportAt(&t.layout.columns[u.at], title.number, t.doubtNote(word, bilingual.Format(
+				"the text above the heading may change the meaning of the column", "表头上方的文字可能改变该列的含义")))
 		}
 	}
 }
@@ -342,7 +338,7 @@ func (l *layout) missingError(row int) error {
 			en, zh = append(en, u.Name), append(zh, append(u.Headings, u.Name)[0])
 		}
 	}
-	where := bilingual.Text{EN: "no header row was found", ZH: "没有找到表头"}
+	where := bilingual.Format("no header row was found", "没有找到表头")
 	if row > 0 {
 		where = bilingual.Format("the header in row %d is not complete", "第%d行的表头不完整", row)
 	}

@@ -102,11 +102,11 @@ func direction(text string) int {
 }
 
 func voidReason() bilingual.Text {
-	return bilingual.Text{EN: "the row is marked as void or as not final", ZH: "本行被标记为作废或未生效"}
+	return bilingual.Format("the row is marked as void or as not final", "本行被标记为作废或未生效")
 }
 
 func unknownStatus() bilingual.Text {
-	return bilingual.Text{EN: "this status is not known to mean that the row is valid", ZH: "无法确定该状态是否表示本行有效"}
+	return bilingual.Format("this status is not known to mean that the row is valid", "无法确定该状态是否表示本行有效")
 }
 
 var (
@@ -145,9 +145,8 @@ func (r Row) judgeCell(c Cell) bilingual.Text {
 		return bilingual.Text{}
 	}
 	if !free && c.Lost() {
-		return bilingual.Text{
-			EN: "the formula has no stored result, and the column may change the meaning", ZH: "公式没有结果，而该列可能改变本行的含义",
-		}
+		return bilingual.Format(
+			"the formula has no stored result, and the column may change the meaning", "公式没有结果，而该列可能改变本行的含义")
 	}
 	return r.judgeText(role, fold(c.Text))
 }
@@ -168,20 +167,18 @@ func (r Row) judgeText(role columnRole, text string) bilingual.Text {
 	case voids(role, word, reverses),
 		(role == roleUnknown || role == roleRemark) && !reverses && !agrees && endedValue.MatchString(word) &&
 			!outflow.MatchString(text):
-		return bilingual.Text{
-			EN: "this value does not confirm the row, which may be void or outdated",
-			ZH: "该值未确认本行有效，本行可能已作废或已过时",
-		}
+		return bilingual.Format(
+			"this value does not confirm the row, which may be void or outdated",
+			"该值未确认本行有效，本行可能已作废或已过时")
 	case !reverses && outflow.MatchString(text) && r.sign() >= 0:
-		return bilingual.Text{
-			EN: "this indicates that money was withdrawn from the account or reversed",
-			ZH: "此处表示资金已转出或被扣回",
-		}
+		return bilingual.Format(
+			"this indicates that money was withdrawn from the account or reversed",
+			"此处表示资金已转出或被扣回")
 	case role == roleState && !saysCount.MatchString(word),
 		role == roleResult && !saysCount.MatchString(strings.TrimLeft(word, "0")):
 		return unknownStatus()
 	case r.contradictsSign(role, text, word):
-		return bilingual.Text{EN: "this direction is unknown or contradicts the row's kind", ZH: "该收支方向无法识别，或与本行的业务类型不一致"}
+		return bilingual.Format("this direction is unknown or contradicts the row's kind", "该收支方向无法识别，或与本行的业务类型不一致")
 	}
 	return bilingual.Text{}
 }

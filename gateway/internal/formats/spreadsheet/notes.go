@@ -77,7 +77,7 @@ func (t *Table) checkComment(raw rawRow, isRecord bool) error {
 	if e == nil {
 		return nil
 	}
-	e.Row, e.Found = raw.number, bilingual.Text{EN: "a comment on a cell", ZH: "单元格批注"}
+	e.Row, e.Found = raw.number, bilingual.Format("a comment on a cell", "单元格批注")
 	return e
 }
 
@@ -91,10 +91,10 @@ func (t *Table) judgeNote(note string, isTitle bool) *RowError {
 	switch {
 	case containsAny(text, voidWords), hasEnded.MatchString(text) && !t.layout.flagEnding(""),
 		aboutRows.MatchString(text) && (containsAny(text, doubtfulWords) || containsAny(text, failureWords)):
-		reason = bilingual.Text{EN: "a note says that rows are void", ZH: "说明文字表示有记录已作废"}
+		reason = bilingual.Format("a note says that rows are void", "说明文字表示有记录已作废")
 	case amended.MatchString(text), redIsNegative.MatchString(text),
 		aboutRows.MatchString(text) && withheld.MatchString(text):
-		reason = bilingual.Text{EN: "a note withholds a row or changes its amount", ZH: "说明文字表示某行暂不处理或金额有变"}
+		reason = bilingual.Format("a note withholds a row or changes its amount", "说明文字表示某行暂不处理或金额有变")
 	case isTitle && !strings.ContainsAny(text, ",;。") && !noteLabel.MatchString(text):
 		reason = cmp.Or(t.layout.compareDefaults(text), t.layout.judgeTitle(text))
 	default:
@@ -112,10 +112,9 @@ func (t *Table) doubtNote(note string, reason bilingual.Text) *RowError {
 	if t.options.Mapping.Notes[key] == mapping.Ignore {
 		return nil
 	}
-	return &RowError{Reason: reason, Question: askNote(key), Fix: bilingual.Text{
-		EN: "correct the file or the flags, or confirm with a mapping that the text has no effect",
-		ZH: "请更正文件或参数，或用映射确认该文字不影响处理",
-	}}
+	return &RowError{Reason: reason, Question: askNote(key), Fix: bilingual.Format(
+		"correct the file or the flags, or confirm with a mapping that the text has no effect",
+		"请更正文件或参数，或用映射确认该文字不影响处理")}
 }
 
 // noteUnit returns the unit that a note gives. Yuan counts only if another unit was decided.

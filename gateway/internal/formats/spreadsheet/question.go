@@ -64,7 +64,7 @@ func (u *usedColumn) title() bilingual.Text {
 }
 
 func noEffect() bilingual.Text {
-	return bilingual.Text{EN: "ignore the column: it never affects the rows", ZH: "忽略该列：它从不影响各行"}
+	return bilingual.Format("ignore the column: it never affects the rows", "忽略该列：它从不影响各行")
 }
 
 // askColumn asks whether a column is one of the fields or has no effect.
@@ -84,9 +84,8 @@ func (l *layout) askColumn(c *column, proposed string, fields ...*usedColumn) *m
 	}
 	q.Add(mapping.Ignore, noEffect())
 	if c.use == nil && !c.byValue {
-		q.Add(mapping.ByValue, bilingual.Text{
-			EN: "decide for each value whether its rows are read or left out", ZH: "按取值逐一决定读取还是跳过相应的行",
-		})
+		q.Add(mapping.ByValue, bilingual.Format(
+			"decide for each value whether its rows are read or left out", "按取值逐一决定读取还是跳过相应的行"))
 	}
 	l.offerFields(q, c)
 	q.Proposed, c.question = proposed, q
@@ -184,7 +183,7 @@ func (c *column) askValue(key string, offer func(*mapping.Question)) *mapping.Qu
 		mapping.Values, c.key, key)
 	offer(q)
 	if c.use == nil || !c.use.Several {
-		q.Add(mapping.Skip, bilingual.Text{EN: "leave these rows out", ZH: "跳过这些行"})
+		q.Add(mapping.Skip, bilingual.Format("leave these rows out", "跳过这些行"))
 	}
 	if c.use == nil {
 		c.offer(q, mapping.Ignore, noEffect(), mapping.Ignore)
@@ -200,7 +199,7 @@ func (c *column) askValue(key string, offer func(*mapping.Question)) *mapping.Qu
 func (l *layout) askEffect(c *column, key, proposed string) *mapping.Question {
 	isNew := c.asked[key] == nil
 	q := c.askValue(key, func(q *mapping.Question) {
-		q.Add(mapping.Read, bilingual.Text{EN: "these rows are valid: read them", ZH: "这些行有效：照常读取"})
+		q.Add(mapping.Read, bilingual.Format("these rows are valid: read them", "这些行有效：照常读取"))
 		q.Proposed = proposed
 	})
 	if q == nil {
@@ -230,9 +229,8 @@ func (c *column) askCode(word string) *mapping.Question {
 
 // askUnit asks for the unit of the amounts. If a note states a unit, the answer also settles that note.
 func askUnit(proposed string, stated ...string) *mapping.Question {
-	q := newQuestion(bilingual.Text{
-		EN: "What is the unit of the amounts whose heading has none?", ZH: "表头未注明单位的金额以什么为单位？",
-	}, mapping.Unit, "", "")
+	q := newQuestion(bilingual.Format(
+		"What is the unit of the amounts whose heading has none?", "表头未注明单位的金额以什么为单位？"), mapping.Unit, "", "")
 	for _, unit := range stated {
 		q.Open = append(q.Open, mapping.Decision{Section: mapping.StatedUnits, Value: unit})
 	}
@@ -244,23 +242,22 @@ func askUnit(proposed string, stated ...string) *mapping.Question {
 }
 
 func askNote(key string) *mapping.Question {
-	q := newQuestion(bilingual.Text{EN: "Does this text affect the list?", ZH: "该文字是否影响名单？"}, mapping.Notes, "", key)
-	q.Add(mapping.Ignore, bilingual.Text{EN: "no: ignore it, and read all other rows", ZH: "不影响：忽略它，照常读取其他各行"})
+	q := newQuestion(bilingual.Format("Does this text affect the list?", "该文字是否影响名单？"), mapping.Notes, "", key)
+	q.Add(mapping.Ignore, bilingual.Format("no: ignore it, and read all other rows", "不影响：忽略它，照常读取其他各行"))
 	return q
 }
 
 func askOutflow() *mapping.Question {
-	q := newQuestion(bilingual.Text{EN: "What does the minus sign mean?", ZH: "负号表示什么？"}, mapping.Outflow, "", "")
-	q.Add(mapping.Negative, bilingual.Text{
-		EN: "all money that leaves an account is written with it, and these rows are not refunds",
-		ZH: "所有支出都写成负数，这些行不是退款",
-	})
+	q := newQuestion(bilingual.Format("What does the minus sign mean?", "负号表示什么？"), mapping.Outflow, "", "")
+	q.Add(mapping.Negative, bilingual.Format(
+		"all money that leaves an account is written with it, and these rows are not refunds",
+		"所有支出都写成负数，这些行不是退款"))
 	return q
 }
 
 func askSheet(first, second string) *mapping.Question {
 	first, second = printable(first), printable(second)
-	q := newQuestion(bilingual.Text{EN: "Which sheet is to be read?", ZH: "应读取哪个工作表？"}, mapping.Sheets, "", second)
+	q := newQuestion(bilingual.Format("Which sheet is to be read?", "应读取哪个工作表？"), mapping.Sheets, "", second)
 	q.Open = append(q.Open, mapping.Decision{Section: mapping.Sheets, Key: first, Value: mapping.Read})
 	const en, zh = "read %q, and leave out all rows of %q", "读取“%s”，不读取“%s”的任何行"
 	q.Add(mapping.Skip, bilingual.Format(en, zh, first, second))

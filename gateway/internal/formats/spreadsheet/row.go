@@ -251,10 +251,9 @@ func (t *Table) doubtRow(raw rawRow, text string) bool {
 	if key < 0 || l.mayBeData(raw, text) {
 		return false
 	}
-	e := t.doubtNote(text, bilingual.Text{
-		EN: "the row has no number and no amount, so it is incomplete or not part of the list",
-		ZH: "本行没有号码和金额：内容不完整，或不属于名单",
-	})
+	e := t.doubtNote(text, bilingual.Format(
+		"the row has no number and no amount, so it is incomplete or not part of the list",
+		"本行没有号码和金额：内容不完整，或不属于名单"))
 	if e == nil {
 		t.about.Notes.Add(raw.number)
 		t.addTitle(raw)
@@ -338,18 +337,16 @@ func (l *layout) checkShape(raw rawRow) error {
 	if !l.strict {
 		return nil
 	}
-	fix := bilingual.Text{
-		EN: "an amount with a comma, such as 4,084.00, must be in quotation marks", ZH: "含逗号的金额（如4,084.00）须加引号",
-	}
+	fix := bilingual.Format(
+		"an amount with a comma, such as 4,084.00, must be in quotation marks", "含逗号的金额（如4,084.00）须加引号")
 	fits := rawRow{cells: raw.cells[min(l.width, len(raw.cells)):]}.isEmpty()
 	for at := 1; at < min(len(raw.cells), l.width+1) && fits; at++ {
 		u, next := l.columns[at-1].use, raw.cells[at].text
 		afterAmount := l.commas && u != nil && u.Kind == Amounts && !l.column(at).expectsNumber(next)
 		if (afterAmount || len(raw.cells) > l.cells) && isSplitAmount(raw.cells[at-1].text, next) {
 			if len(raw.cells) <= l.cells {
-				return l.columns[at-1].rowError(raw.number, bilingual.Text{
-					EN: "a comma seems to have split the amount", ZH: "金额似被逗号分成了两格",
-				},
+				return l.columns[at-1].rowError(raw.number, bilingual.Format(
+					"a comma seems to have split the amount", "金额似被逗号分成了两格"),
 					bilingual.Format("%s; if the amount is right, write it with two decimal places",
 						"%s；如金额无误，请写成两位小数", fix))
 			}
@@ -361,8 +358,8 @@ func (l *layout) checkShape(raw rawRow) error {
 	}
 	return &RowError{
 		Row: raw.number, Column: columnLetters(l.width),
-		Found:  bilingual.Text{EN: "a cell without a heading", ZH: "没有表头的单元格"},
-		Reason: bilingual.Text{EN: "the row has more cells than the header", ZH: "本行的单元格比表头多"}, Fix: fix,
+		Found:  bilingual.Format("a cell without a heading", "没有表头的单元格"),
+		Reason: bilingual.Format("the row has more cells than the header", "本行的单元格比表头多"), Fix: fix,
 	}
 }
 

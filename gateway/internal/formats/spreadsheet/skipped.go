@@ -134,14 +134,14 @@ func (l *layout) checkSeen(r Row, c Cell) *RowError {
 	}
 	reason := newValueReason()
 	if c.Empty() {
-		reason = bilingual.Text{EN: "the cell is empty, which the mapping does not expect", ZH: "单元格为空，而映射中该列没有空值"}
+		reason = bilingual.Format("the cell is empty, which the mapping does not expect", "单元格为空，而映射中该列没有空值")
 	}
 	inClear := r.mayShow(c.Text) && l.maskValue(column, c.Text) == c.Text
 	return l.refuseValue(column, c.Row, valueKey(c, inClear), "", reason)
 }
 
 func newValueReason() bilingual.Text {
-	return bilingual.Text{EN: "the mapping does not have this value", ZH: "映射中没有该值"}
+	return bilingual.Format("the mapping does not have this value", "映射中没有该值")
 }
 
 // listSkipped returns a line for each title and each unused column. The columns whose values differ come first, because

@@ -213,9 +213,9 @@ func (s *csvSplitter) split() (textRow, error) {
 
 func errQuote(row int) error {
 	return &RowError{
-		Row: row, Found: bilingual.Text{EN: "a quotation mark", ZH: "引号"},
-		Reason: bilingual.Text{EN: "a quotation mark is misplaced or not closed", ZH: "引号不成对"},
-		Fix:    bilingual.Text{EN: "delete it, or save the file again from a spreadsheet", ZH: "请删除该引号，或用表格软件重新保存"},
+		Row: row, Found: bilingual.Format("a quotation mark", "引号"),
+		Reason: bilingual.Format("a quotation mark is misplaced or not closed", "引号不成对"),
+		Fix:    bilingual.Format("delete it, or save the file again from a spreadsheet", "请删除该引号，或用表格软件重新保存"),
 	}
 }
 

@@ -201,7 +201,7 @@ func (t *Table) compareTotal(raw rawRow, s *span) (bool, error) {
 	if words := totalSign.FindAllString(text, 2); len(words) == 1 {
 		sign = direction(words[0])
 	}
-	fix := bilingual.Text{EN: "look for missing or changed rows, or correct the total", ZH: "请检查是否有行缺失或被改动，或更正合计"}
+	fix := bilingual.Format("look for missing or changed rows, or correct the total", "请检查是否有行缺失或被改动，或更正合计")
 	cells := append(t.totalCells(raw), t.capitalCells(raw)...)
 	for _, c := range cells {
 		a, err := c.totalAmount()

@@ -167,7 +167,7 @@ func (t *Table) checkOtherCell(raw rawRow, r Row, c Cell, codes string, addsUp b
 	}
 	if l.isPremature(c, t.options.Today) {
 		return l.refuseValue(column, c.Row, dateKey, "",
-			bilingual.Text{EN: "this date is in the future, but the event would take effect now", ZH: "该日期尚未到来，而变动会立即生效"})
+			bilingual.Format("this date is in the future, but the event would take effect now", "该日期尚未到来，而变动会立即生效"))
 	}
 	if fields := r.findCandidates(c, t.options.Today); len(fields) > 0 {
 		return l.refuseAsField(c, fields)
@@ -227,7 +227,7 @@ func (t *Table) judgeValue(r Row, c Cell) *RowError {
 	l, column := &t.layout, c.column
 	reason := r.judgeCell(c)
 	if unit := l.otherUnit(c); reason.EN == "" && unit != "" {
-		reason = bilingual.Text{EN: "this unit or currency differs from that of the amounts", ZH: "此处的单位或币种与金额列不一致"}
+		reason = bilingual.Format("this unit or currency differs from that of the amounts", "此处的单位或币种与金额列不一致")
 		if slices.Contains(units, unit) && column.role != roleRemark {
 			return c.Refuse(reason, fixUnit()).asking(askUnit(unit))
 		}
@@ -278,7 +278,7 @@ func (c *column) remember(key string, row int) {
 }
 
 func markedReason() bilingual.Text {
-	return bilingual.Text{EN: "the column marks some rows, which may be void or reversed", ZH: "该列标记了部分行，这些行可能已作废或方向相反"}
+	return bilingual.Format("the column marks some rows, which may be void or reversed", "该列标记了部分行，这些行可能已作废或方向相反")
 }
 
 // checkColumn makes the checks of an unused column that need all its rows.
@@ -289,12 +289,11 @@ func (t *Table) checkColumn(c *column) {
 	}
 	if c.firstEmpty > 0 && (c.hasValues || len(c.values) > 0) {
 		t.report(l.refuseValue(c, c.firstEmpty, emptyKey, "",
-			bilingual.Text{EN: "the cell is empty, although the column confirms other rows", ZH: "该列确认了其他行，本行却为空"}))
+			bilingual.Format("the cell is empty, although the column confirms other rows", "该列确认了其他行，本行却为空")))
 	}
 	if c.echo.lower > 0 && c.echo.equal >= c.echo.lower {
-		t.report(c.rowError(c.echo.firstLower, bilingual.Text{
-			EN: "the column repeats the amount of most rows, but is lower in this one", ZH: "该列在多数行与金额相同，在本行却较小",
-		}, c.fixMeaning()).asking(l.askColumn(c, "", l.amount)))
+		t.report(c.rowError(c.echo.firstLower, bilingual.Format(
+			"the column repeats the amount of most rows, but is lower in this one", "该列在多数行与金额相同，在本行却较小"), c.fixMeaning()).asking(l.askColumn(c, "", l.amount)))
 	}
 	if c.role != roleUnknown || len(c.values)+len(c.asked) > 0 || !l.marksRows(c) {
 		return

@@ -134,10 +134,9 @@ type unitNote struct {
 }
 
 func fixUnit() bilingual.Text {
-	return bilingual.Text{
-		EN: "choose the unit with a mapping, or write the unit in each amount's heading, as in 金额（分）",
-		ZH: "请用映射确定单位，或在每个金额列的表头注明单位，如“金额（分）”",
-	}
+	return bilingual.Format(
+		"choose the unit with a mapping, or write the unit in each amount's heading, as in 金额（分）",
+		"请用映射确定单位，或在每个金额列的表头注明单位，如“金额（分）”")
 }
 
 // voidWords void a row wherever they occur in a remark, unless they are negated.

@@ -58,7 +58,7 @@ func (x *Office) addAct(now time.Time, c *ProposeAct, change *ActChange) state.O
 	}
 	x.keepAct(a, now.Add(ActTimeout))
 	x.WriteAudit(now, a.auditLine(eventActProposed, c.By, auditlog.ResultIntended))
-	return state.Outcome{ID: a.ID}
+	return state.Accept(a.ID)
 }
 
 // jointCommand is a command that needs a second operator, who is known only when the act is approved.
@@ -82,7 +82,7 @@ func (x *Office) ApproveAct(now time.Time, c *ApproveAct) state.Outcome {
 	a.Change.Outcome = x.applyFor(now, a.Change.Line, a.Change.Command, c.By)
 	x.keepAct(a, now.Add(actRetention))
 	x.writeResult(now, a.auditLine(eventActEnded, c.By, ""), a.Change.Outcome)
-	return state.Outcome{ID: a.ID}
+	return state.Accept(a.ID)
 }
 
 // decisionRefusal returns why an operator cannot decide on an act; empty: they can.
@@ -119,7 +119,7 @@ func (x *Office) DecideAct(now time.Time, c *DecideAct) state.Outcome {
 	}
 	x.keepAct(a, now.Add(actRetention))
 	x.WriteAudit(now, a.auditLine(event, c.By, auditlog.ResultDone))
-	return state.Outcome{ID: a.ID}
+	return state.Accept(a.ID)
 }
 
 func (x *Office) endAct(now time.Time, a *ActRecord, c *DecideAct) state.Outcome {
@@ -135,7 +135,7 @@ func (x *Office) endAct(now time.Time, a *ActRecord, c *DecideAct) state.Outcome
 	l := a.auditLine(eventActEnded, a.Second, result)
 	l.Attrs = append(l.Attrs, Attr("status", strconv.Itoa(c.Status)))
 	x.WriteAudit(now, l)
-	return state.Outcome{ID: a.ID}
+	return state.Accept(a.ID)
 }
 
 func (x *Office) keepAct(a *ActRecord, due time.Time) {

@@ -108,7 +108,7 @@ func (x *Office) PutOperator(now time.Time, c *PutOperator, allowOwn bool) state
 	}
 	x.WriteAudit(now, AuditLine(eventOperatorPut, by, name, auditlog.ResultDone, Attr("role", string(c.Role)),
 		Attr("second", c.Second)))
-	return state.Outcome{ID: name}
+	return state.Accept(name)
 }
 
 func (x *Office) putOperatorRefusal(c *PutOperator, known *OperatorRecord, allowOwn bool) code.Code {
@@ -151,7 +151,7 @@ func (x *Office) SetOperatorState(now time.Time, c *SetOperatorState) state.Outc
 	x.operators.Put(c.Name, o)
 	x.WriteAudit(now, AuditLine(eventOperatorState, c.By, c.Name, auditlog.ResultDone, Attr("state", string(c.State)),
 		Attr("second", c.Second)))
-	return state.Outcome{ID: c.Name}
+	return state.Accept(c.Name)
 }
 
 // endSessions ends all sessions of an operator. The caller stores the operator afterwards.
@@ -193,7 +193,7 @@ func (x *Office) ApplyLogin(now time.Time, c *Login) state.Outcome {
 	x.sessions.Put(digest, s)
 	x.SetDeadline(state.DueOperator, dueSession+digest, &s.Ends, now.Add(SessionLifetime))
 	x.WriteAudit(now, AuditLine(eventLogin, c.Name, string(o.Role), auditlog.ResultDone, Attr("node", c.Node)))
-	return state.Outcome{ID: c.Name}
+	return state.Accept(c.Name)
 }
 
 func (x *Office) refuseLogin(now time.Time, o *OperatorRecord) state.Outcome {
@@ -218,11 +218,11 @@ func (x *Office) UseSession(now time.Time, c *UseSession) state.Outcome {
 	if !c.End {
 		s.Seen = now
 		x.sessions.Put(digest, s)
-		return state.Outcome{ID: s.Name}
+		return state.Accept(s.Name)
 	}
 	x.endSession(digest, s.Name)
 	x.WriteAudit(now, AuditLine(eventLogout, s.Name, "", auditlog.ResultDone))
-	return state.Outcome{ID: s.Name}
+	return state.Accept(s.Name)
 }
 
 func (x *Office) endSession(digest, name string) {

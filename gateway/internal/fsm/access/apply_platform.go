@@ -60,7 +60,7 @@ func (x *Office) RegisterPlatform(now time.Time, c *RegisterPlatform) state.Outc
 		return state.Refuse(code.RateLimited)
 	}
 	x.keepPlatform(&k)
-	return state.Outcome{ID: k.ID}
+	return state.Accept(k.ID)
 }
 
 // CheckChange returns why k cannot replace the stored key with its ID, or "". old is nil for a new key.
@@ -87,7 +87,7 @@ func (x *Office) RevokePlatform(now time.Time, c *RevokePlatform) state.Outcome 
 	k := *old
 	k.Revoked, k.Reason = now, c.Reason
 	x.keepPlatform(&k)
-	return state.Outcome{ID: k.ID}
+	return state.Accept(k.ID)
 }
 
 func (x *Office) keepPlatform(k *PlatformKey) {

@@ -66,7 +66,7 @@ func (v View) Bills(visit func(institution, bill string, used money.Amount) bool
 // listPaymentIDs lists the first payments of a visit or a bill from a position of cursorPosition, oldest first. The
 // letter is state.KeyByVisit or state.KeyByBill.
 func (v View) listPaymentIDs(letter byte, id, from string, limit int) ([]string, error) {
-	prefix := state.Key(letter, state.JoinKey(id))
+	prefix := state.KeyOf(letter, id)
 	var positions []string
 	v.State.Scan(slices.Concat(prefix, []byte(from)), state.PrefixEnd(prefix), func(key, _ []byte) bool {
 		positions = append(positions, string(key[len(prefix):]))

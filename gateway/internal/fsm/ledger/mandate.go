@@ -25,7 +25,7 @@ func GrantMandatesKey(grantID string) string { return state.JoinKey("g", grantID
 
 // MandateKey is the key that leads from a mandate to its grant.
 func MandateKey(mandateID string) []byte {
-	return state.Key(state.KeyMandate, state.JoinKey("i", mandateID))
+	return state.KeyOf(state.KeyMandate, "i", mandateID)
 }
 
 // ActiveMandate returns the active mandate for a purpose, or nil. The receiver may be nil.

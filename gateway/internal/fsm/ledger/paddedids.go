@@ -41,7 +41,7 @@ func TrimBillTerm(key []byte) []byte {
 	if len(parts) == 0 {
 		return nil
 	}
-	return state.Key(state.KeyByBill, state.JoinKey(strings.TrimSpace(parts[0])))
+	return state.KeyOf(state.KeyByBill, strings.TrimSpace(parts[0]))
 }
 
 // listBillPayments lists the payments of a bill in the state and in the archives, with any spaces around its ID.
@@ -60,7 +60,7 @@ func (v View) listBillPayments(institution, bill string) ([]string, error) {
 		ids = append(ids, some...)
 	}
 	if merged, ok := v.State.(MergedState); ok {
-		for _, key := range merged.ListBillKeys(state.Key(state.KeyByBill, state.JoinKey(bill)), HistoryMax) {
+		for _, key := range merged.ListBillKeys(state.KeyOf(state.KeyByBill, bill), HistoryMax) {
 			if parts := state.SplitKey(key[1:]); len(parts) == 2 && len(parts[1]) > DateBytes {
 				ids = append(ids, parts[1][DateBytes:])
 			}

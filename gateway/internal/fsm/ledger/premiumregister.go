@@ -32,7 +32,7 @@ const (
 const MetaPremiums = "premiums"
 
 // RegisterKey is the key of a row in the register of premiums.
-func RegisterKey(parts ...string) []byte { return state.Key(state.KeyPremium, state.JoinKey(parts...)) }
+func RegisterKey(parts ...string) []byte { return state.KeyOf(state.KeyPremium, parts...) }
 
 // LastPart returns the last part of a key that state.Keys has listed.
 func LastPart(key string) string {

@@ -74,7 +74,7 @@ func LastSignedRequest(r consensus.Reader) (uint64, error) {
 
 // SignedRequests reads the requests about a payment, grant or mandate that stand in the state, oldest first.
 func (v View) SignedRequests(subject string) ([]*SignedRequestRecord, error) {
-	lo := append(state.Key(state.KeySubject, state.JoinKey(subject)), directionRequest)
+	lo := append(state.KeyOf(state.KeySubject, subject), directionRequest)
 	keys := state.Keys(v.State, lo, "", PlacesMax)
 	for i := range keys {
 		keys[i] = keys[i][len(lo)-1:]

@@ -89,7 +89,7 @@ type StatementLine struct {
 // Statement lists movements, oldest first, and the key behind which to go on, empty at the end. A page may be short, or
 // empty, before the end.
 func (v View) Statement(q StatementQuery) ([]StatementLine, string, error) {
-	prefix := state.Key(state.KeyStatement, state.JoinKey(q.Account))
+	prefix := state.KeyOf(state.KeyStatement, q.Account)
 	lo := append(bytes.Clone(prefix), fmt.Sprintf("%0*x", StampDigits, q.From.Start().UnixMicro())...)
 	if q.After != "" {
 		behind := append(append(bytes.Clone(prefix), q.After...), 0)

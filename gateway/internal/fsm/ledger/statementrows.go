@@ -95,7 +95,7 @@ func dayBound(prefix []byte, day date.Date) []byte {
 
 // addPayments adds the holds that were placed on the days of the query, and the captures that never had a hold.
 func (s *rowScan) addPayments(account string, grants map[string]bool) error {
-	prefix := state.Key(state.KeyStatement, state.JoinKey(account))
+	prefix := state.KeyOf(state.KeyStatement, account)
 	placed := map[string]bool{}
 	var others []MovementRef
 	s.State.Scan(dayBound(prefix, s.q.From), dayBound(prefix, s.q.To.AddDays(1)), func(key, grant []byte) bool {

@@ -130,7 +130,7 @@ func (v View) Messages(subject string, peer federation.Region) ([]MessageEvidenc
 			perLink[link]++
 		}
 	}
-	lo := state.Key(state.KeySubject, state.JoinKey(subject))
+	lo := state.KeyOf(state.KeySubject, subject)
 	v.State.Scan(lo, state.PrefixEnd(lo), func(key, value []byte) bool {
 		if rest := key[len(lo):]; len(rest) == 1+6+16 && len(value) == 8 && rest[0] != directionRequest {
 			add(MessagePlace{

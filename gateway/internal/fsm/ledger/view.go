@@ -103,7 +103,7 @@ func (v View) GrantsOfBeneficiary(no string, limit int) ([]*GrantRecord, error) 
 
 func (v View) listGrants(key byte, no string, limit int) ([]*GrantRecord, error) {
 	var out []*GrantRecord
-	for _, key := range state.Keys(v.State, state.Key(key, state.JoinKey(no)), "", limit) {
+	for _, key := range state.Keys(v.State, state.KeyOf(key, no), "", limit) {
 		g, err := v.Grant(state.SplitKey([]byte(key))[1])
 		if err != nil {
 			return nil, err

@@ -28,7 +28,7 @@ func (v View) VisitPaymentIDs(id string, visit func(paymentID string) bool) erro
 // them more than once.
 func (v View) VisitPaymentIDsOfPerson(no string, visit func(paymentID string) bool) error {
 	scan := func(account, grantID string) {
-		prefix := state.Key(state.KeyStatement, state.JoinKey(account))
+		prefix := state.KeyOf(state.KeyStatement, account)
 		v.State.Scan(prefix, state.PrefixEnd(prefix), func(key, under []byte) bool {
 			ref, ok := ParseMovementKey(string(key[len(prefix):]))
 			return !ok || grantID != "" && grantID != string(under) || visit(PaymentOfHold(ref.HoldID))

@@ -22,7 +22,7 @@ const (
 func (v View) Index(no string) ([]IndexRecord, error) {
 	var out []IndexRecord
 	for _, prefix := range []byte{state.KeyIndex, state.KeyEndedIndex} {
-		err := state.Each(v.State, state.Key(prefix, state.JoinKey(no)), func(rec *IndexRecord) bool {
+		err := state.Each(v.State, state.KeyOf(prefix, no), func(rec *IndexRecord) bool {
 			out = append(out, *rec)
 			return len(out) < HistoryMax
 		})
@@ -41,7 +41,7 @@ func (v View) UsableGrants(no string, day date.Date) ([]IndexRecord, error) {
 		return nil, err
 	}
 	var out []IndexRecord
-	err = state.Each(v.State, state.Key(state.KeyIndex, state.JoinKey(no)), func(rec *IndexRecord) bool {
+	err = state.Each(v.State, state.KeyOf(state.KeyIndex, no), func(rec *IndexRecord) bool {
 		if rec.Entry.Disposition(day) != grant.PassOver {
 			out = append(out, *rec)
 		}
@@ -70,7 +70,7 @@ func arrangeGrants(listed []string, recs []IndexRecord) []IndexRecord {
 // ended.
 func (v View) HasGrantsToEnd(no string, now time.Time) (bool, error) {
 	found := false
-	err := state.Each(v.State, state.Key(state.KeyIndex, state.JoinKey(no)), func(rec *IndexRecord) bool {
+	err := state.Each(v.State, state.KeyOf(state.KeyIndex, no), func(rec *IndexRecord) bool {
 		found = rec.NeedsEndNotice(now, date.Of(now))
 		return !found
 	})

@@ -153,7 +153,7 @@ func (j LifeJudge) checkResident(e *LifeEvent, who LifeSubject) string {
 func (j LifeJudge) IsKnownResident(who LifeSubject) bool {
 	return who.Person.Region == string(j.Self) ||
 		slices.ContainsFunc([]byte{state.KeyByPayer, state.KeyIndex, state.KeyEndedIndex}, func(letter byte) bool {
-			return len(state.Keys(j.State, state.Key(letter, state.JoinKey(who.No)), "", 1)) > 0
+			return len(state.Keys(j.State, state.KeyOf(letter, who.No), "", 1)) > 0
 		})
 }
 

@@ -204,7 +204,7 @@ func (v View) Counterpart(peer federation.Region, there Obligation) (*Obligation
 
 // Differences visits the differences that were found with a peer.
 func (v View) Differences(peer federation.Region, visit func(*Difference) bool) error {
-	return state.Each(v.State, state.Key(state.KeyDifference, state.JoinKey(string(peer))), visit)
+	return state.Each(v.State, state.KeyOf(state.KeyDifference, string(peer)), visit)
 }
 
 // Obligation is a hold or refund between two regions as one side knows it: its state, in words that both sides use, and

@@ -38,7 +38,7 @@ func (v View) Return(key string) (*ReturnRecord, error) {
 // ReturnsOf lists the returns of a hold of this region's payers, in the order of their keys. There are at most
 // refund.Max.
 func (v View) ReturnsOf(holdID string) ([]*ReturnRecord, error) {
-	prefix := state.Key(state.KeyReturn, state.JoinKey(holdID))
+	prefix := state.KeyOf(state.KeyReturn, holdID)
 	var out []*ReturnRecord
 	err := state.Each(v.State, prefix, func(r *ReturnRecord) bool {
 		out = append(out, r)

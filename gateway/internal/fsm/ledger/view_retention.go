@@ -95,7 +95,7 @@ type Expiry struct {
 
 // ListGrants returns a person's grants in one index. It stops at one more than a deleted person can have.
 func (e *Expiry) ListGrants(letter byte, no string) []string {
-	keys := state.Keys(e.State, state.Key(letter, state.JoinKey(no)), "", expiredGrantsMax+1)
+	keys := state.Keys(e.State, state.KeyOf(letter, no), "", expiredGrantsMax+1)
 	for i := range keys {
 		keys[i] = LastPart(keys[i])
 	}
@@ -152,7 +152,7 @@ func (e *Expiry) isGrantNeeded(id string) bool {
 		return true
 	}
 	retained := false
-	prefix := state.Key(state.KeyStatement, state.JoinKey(string(g.Payer)))
+	prefix := state.KeyOf(state.KeyStatement, string(g.Payer))
 	e.State.Scan(prefix, state.PrefixEnd(prefix), func(_, under []byte) bool {
 		retained = string(under) == id
 		return !retained

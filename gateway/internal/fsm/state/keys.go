@@ -111,6 +111,9 @@ func Key(prefix byte, key string) []byte {
 	return append(append(b, prefix), key...)
 }
 
+// KeyOf is Key for a key of several parts, or for its beginning.
+func KeyOf(prefix byte, parts ...string) []byte { return Key(prefix, JoinKey(parts...)) }
+
 // JoinKey is a key of parts, each behind its length in two bytes.
 func JoinKey(parts ...string) string {
 	b := make([]byte, 0, 128) // enough for most keys, and a constant size stays on the stack

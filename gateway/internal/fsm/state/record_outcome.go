@@ -30,6 +30,12 @@ type Part struct {
 // Explanation has the details of a rejected part, as an Outcome has those of a command.
 type Explanation struct{ Field, Detail, DetailZH string }
 
+// Accept is the outcome of a command that has created or changed what an ID names.
+func Accept(id string) Outcome { return Outcome{ID: id} }
+
+// RefuseField is Refuse for one field of a request.
+func RefuseField(c code.Code, field string) Outcome { return Outcome{Code: c, Field: field} }
+
 // Refuse is the outcome of a command that was refused.
 func Refuse(code code.Code) Outcome { return Outcome{Code: code} }
 

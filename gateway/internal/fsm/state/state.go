@@ -57,6 +57,12 @@ func (x *Tx) Store(prefix byte, key string, r record.Record) {
 	x.Set(x.buf[:1+len(key)], x.buf[1+len(key):])
 }
 
+// Remove deletes a record that belongs to no table.
+func (x *Tx) Remove(prefix byte, key string) { x.Delete(Key(prefix, key)) }
+
+// ListKeys returns the first stored keys that begin with prefix, without their letter.
+func (x *Tx) ListKeys(prefix []byte, limit int) []string { return Keys(x.Txn, prefix, "", limit) }
+
 // End writes the records that the command has changed, in the order in which it first did. An error means that the node
 // must stop.
 func (x *Tx) End() error {

@@ -19,7 +19,7 @@ func describeLine(l *admin.AuditLine) *admin.Words {
 	case l.Result == auditlog.ResultRefused && !isRefusal:
 		s = bilingual.Format("Without effect: %s", "未生效：%s", s)
 	case l.Result == auditlog.ResultIntended && l.Event == "operator_act":
-		s = bilingual.Text{EN: "{operator} began to call {object}.", ZH: "{operator} 开始调用 {object}。"}
+		s = bilingual.Format("{operator} began to call {object}.", "{operator} 开始调用 {object}。")
 	case l.Attrs["second"] != "" && !strings.HasPrefix(l.Event, "act_"):
 		s = bilingual.Format("%s {second} approved it.", "%s复核人为 {second}。", s)
 	}

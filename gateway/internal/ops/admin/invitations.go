@@ -139,10 +139,9 @@ func (s *Server) joinMember(w http.ResponseWriter, q *http.Request) (any, error)
 	}
 	change, err := leader.ReadState(q.Context(), s.Log, s.Ledger, ledger.View.MembersChange)
 	if err != nil || !change.IsOpen() || change.Number != invited.Change {
-		return setup.JoinAnswer{Waiting: bilingual.Text{
-			EN: "Two security officers must approve this node with gateway members add or replace, and its fingerprint.",
-			ZH: "须由两名安全管理员用 gateway members add 或 replace 及本节点的指纹批准。",
-		}}, err
+		return setup.JoinAnswer{Waiting: bilingual.Format(
+			"Two security officers must approve this node with gateway members add or replace, and its fingerprint.",
+			"须由两名安全管理员用 gateway members add 或 replace 及本节点的指纹批准。")}, err
 	}
 	release, err := s.newRelease(setup.NodeAt(invited.ID, invited.Peer), in.Keys)
 	if err != nil {

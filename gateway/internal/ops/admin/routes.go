@@ -31,22 +31,22 @@ type section struct {
 
 func (s *Server) listSections() []section {
 	return []section{
-		{words{EN: "Status and diagnostics", ZH: "状态与诊断"}, s.listStatusRoutes()},
-		{words{EN: "Sessions and the console", ZH: "会话与控制台"}, s.listSessionRoutes()},
-		{words{EN: "Nodes", ZH: "节点"}, append(s.listNodeRoutes(), s.listInvitationRoutes()...)},
-		{words{EN: "Operators and approval requests", ZH: "操作员与双人操作"}, s.listOperatorRoutes()},
-		{words{EN: "Audit and evidence", ZH: "审计与证据"}, s.listAuditRoutes()},
-		{words{EN: "Platforms and notices", ZH: "平台与通知"}, s.listPlatformRoutes()},
-		{words{EN: "Rules", ZH: "规则"}, s.listRuleRoutes()},
-		{words{EN: "Payments and holds", ZH: "支付与冻结"}, s.listPaymentRoutes()},
-		{words{EN: "Open work, pauses and alarms", ZH: "未结事项、暂停与告警"}, s.listWorkRoutes()},
-		{words{EN: "Reconciliation", ZH: "对账"}, s.listDayRoutes()},
-		{words{EN: "Clearing", ZH: "清算"}, append(s.listClearingRoutes(), s.listBankRoutes()...)},
-		{words{EN: "Recovery", ZH: "恢复处理"}, s.listRecoveryRoutes()},
-		{words{EN: "Links", ZH: "链路"}, s.listLinkRoutes()},
-		{words{EN: "Directory and keys", ZH: "成员目录与密钥"}, append(s.listKeyRoutes(), s.listUpkeepRoutes()...)},
-		{words{EN: "Import and export of grants", ZH: "授权的导入与导出"}, s.listGrantRoutes()},
-		{words{EN: "Embedded account store", ZH: "内置账本"}, s.listBookRoutes()},
+		{bilingual.Format("Status and diagnostics", "状态与诊断"), s.listStatusRoutes()},
+		{bilingual.Format("Sessions and the console", "会话与控制台"), s.listSessionRoutes()},
+		{bilingual.Format("Nodes", "节点"), append(s.listNodeRoutes(), s.listInvitationRoutes()...)},
+		{bilingual.Format("Operators and approval requests", "操作员与双人操作"), s.listOperatorRoutes()},
+		{bilingual.Format("Audit and evidence", "审计与证据"), s.listAuditRoutes()},
+		{bilingual.Format("Platforms and notices", "平台与通知"), s.listPlatformRoutes()},
+		{bilingual.Format("Rules", "规则"), s.listRuleRoutes()},
+		{bilingual.Format("Payments and holds", "支付与冻结"), s.listPaymentRoutes()},
+		{bilingual.Format("Open work, pauses and alarms", "未结事项、暂停与告警"), s.listWorkRoutes()},
+		{bilingual.Format("Reconciliation", "对账"), s.listDayRoutes()},
+		{bilingual.Format("Clearing", "清算"), append(s.listClearingRoutes(), s.listBankRoutes()...)},
+		{bilingual.Format("Recovery", "恢复处理"), s.listRecoveryRoutes()},
+		{bilingual.Format("Links", "链路"), s.listLinkRoutes()},
+		{bilingual.Format("Directory and keys", "成员目录与密钥"), append(s.listKeyRoutes(), s.listUpkeepRoutes()...)},
+		{bilingual.Format("Import and export of grants", "授权的导入与导出"), s.listGrantRoutes()},
+		{bilingual.Format("Embedded account store", "内置账本"), s.listBookRoutes()},
 	}
 }
 

@@ -19,10 +19,10 @@ import (
 )
 
 var roleNames = map[operator.Role]admin.Words{
-	operator.RoleObserver: {ZH: "观察员", EN: "observer"},
-	operator.RoleOperator: {ZH: "操作员", EN: "operator"},
-	operator.RoleSecurity: {ZH: "安全管理员", EN: "security officer"},
-	operator.RoleAuditor:  {ZH: "审计员", EN: "auditor"},
+	operator.RoleObserver: say("observer", "观察员"),
+	operator.RoleOperator: say("operator", "操作员"),
+	operator.RoleSecurity: say("security officer", "安全管理员"),
+	operator.RoleAuditor:  say("auditor", "审计员"),
 }
 
 func nameRole(r operator.Role) admin.Words { return cmp.Or(roleNames[r], say("%q", "%q", r)) }
@@ -44,8 +44,8 @@ func (r Reader) summarizeOperator(c *access.PutOperator) (*admin.ActSummary, err
 	s := newSummary(say("give %s the role %s", "授予 %s %s角色", name, nameRole(c.Role)), warnOfOperator(),
 		describeOperatorChanges(old, c)...)
 	if len(c.Recovery) > 0 {
-		s.Facts = append(s.Facts, say("The operator's recovery key, together with one other, opens all keys in the backup.",
-			"该人员的恢复密钥与另一把恢复密钥合用，可以打开备份中的全部密钥。"))
+		addFact(s, "The operator's recovery key, together with one other, opens all keys in the backup.",
+			"该人员的恢复密钥与另一把恢复密钥合用，可以打开备份中的全部密钥。")
 	}
 	s.Facts = append(s.Facts, describeKey(c.Registration.Public),
 		say("Fingerprint, to compare with the card's owner: %s", "登记文件的指纹，请与本人核对：%s",
@@ -131,8 +131,8 @@ func (r Reader) summarizeReopening(c *ledger.Reopen) *admin.ActSummary {
 	}
 	for _, p := range r.InForce.Pauses {
 		if p.Region == c.Region && p.Since.Equal(c.Since) {
-			s.Facts = append(s.Facts, say("%s paused them at %s. Reason: %s", "%s 于 %s 暂停，理由：%s", p.By, formatTime(p.Since),
-				p.Reason))
+			addFact(s, "%s paused them at %s. Reason: %s", "%s 于 %s 暂停，理由：%s", p.By, formatTime(p.Since),
+				p.Reason)
 		}
 	}
 	return s
@@ -153,10 +153,10 @@ func (r Reader) summarizeDirectory(c *ledger.SetDirectory) (*admin.ActSummary, e
 		"目录无法回退到旧版本，只能由联盟办公室签发新版本。"),
 		slices.Concat(describeRootChange(&old, &next), describeClearingChanges(r.InForce.Directory, d))...)
 	if !slices.EqualFunc(old.Authorities, next.Authorities, bytes.Equal) {
-		s.Facts = append(s.Facts, say("The certificate authorities change.", "证书颁发机构有变更。"))
+		addFact(s, "The certificate authorities change.", "证书颁发机构有变更。")
 	}
 	if !slices.EqualFunc(old.RevocationLists, next.RevocationLists, bytes.Equal) {
-		s.Facts = append(s.Facts, say("The certificate revocation lists change.", "证书吊销列表有变更。"))
+		addFact(s, "The certificate revocation lists change.", "证书吊销列表有变更。")
 	}
 	before, after := listDirectory(&old), listDirectory(&next)
 	removed, added := findMissing(before, after), findMissing(after, before)

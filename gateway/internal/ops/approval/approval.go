@@ -187,6 +187,10 @@ func newSummary(title, irreversible admin.Words, facts ...admin.Words) *admin.Ac
 	return &admin.ActSummary{Title: title, Irreversible: irreversible, Facts: facts}
 }
 
+func addFact(s *admin.ActSummary, en, zh string, args ...any) {
+	s.Facts = append(s.Facts, say(en, zh, args...))
+}
+
 // item is one line of an act that concerns money.
 type item struct {
 	amount money.Amount

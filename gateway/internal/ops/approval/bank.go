@@ -178,17 +178,17 @@ const (
 	changeNoted
 )
 
-func listBankChanges() []changeKind {
-	return []changeKind{
-		changeCopy:     {name: say("confirm that no copy was paid, and pay again", "确认副本未付并再次支付")},
-		changeCancel:   {name: say("cancel orders of", "取消指令")},
-		changeReturn:   {name: say("record returns of", "认定退回")},
-		changePaid:     {name: say("count as paid", "记为已付")},
-		changeReceived: {name: say("count as received", "记为已收")},
-		changeRestore:  {name: say("restore orders of", "恢复指令")},
-		changeOpen:     {name: say("list as open", "列为待处理")},
-		changeOther:    {name: say("take out as other business", "列为其他业务")},
-		changeNoted:    {name: say("only add details to known entries of", "仅为已有流水补充信息")},
+func listBankChanges() []*total {
+	return []*total{
+		changeCopy:     newTotal("confirm that no copy was paid, and pay again", "确认副本未付并再次支付"),
+		changeCancel:   newTotal("cancel orders of", "取消指令"),
+		changeReturn:   newTotal("record returns of", "认定退回"),
+		changePaid:     newTotal("count as paid", "记为已付"),
+		changeReceived: newTotal("count as received", "记为已收"),
+		changeRestore:  newTotal("restore orders of", "恢复指令"),
+		changeOpen:     newTotal("list as open", "列为待处理"),
+		changeOther:    newTotal("take out as other business", "列为其他业务"),
+		changeNoted:    newTotal("only add details to known entries of", "仅为已有流水补充信息"),
 	}
 }
 
@@ -209,14 +209,14 @@ func classifyEntry(c *ledger.BookBank, e *ledger.BankEntry) int {
 // describeSteps returns an item for each decision, and a fact for each one with a risk, since items can be cut off.
 func describeSteps(
 	book *bank.Book, c *ledger.BookBank, transfers map[string]*ledger.OwnTransfer,
-) ([]changeKind, []admin.Words) {
+) ([]*total, []admin.Words) {
 	kinds := listBankChanges()
 	facts := make([][]admin.Words, len(kinds))
 	entries := map[string]*ledger.BankEntry{"": {}}
 	for i := range c.Entries {
 		e := &c.Entries[i]
 		if entries[e.ID] = e; len(c.Steps) == 0 {
-			kinds[classifyEntry(c, e)].add(e.Amount, describeEntry(e))
+			kinds[classifyEntry(c, e)].addItem(e.Amount, describeEntry(e))
 		} else if e.Why == bank.WhyRest && e.Rest > 0 {
 			rest := say("The entry %q stays open with ¥%s.", "流水 %q 尚余 ¥%s 待处理。", e.Serial, e.Rest)
 			facts[changeOpen] = append(facts[changeOpen], rest)
@@ -233,7 +233,7 @@ func describeSteps(
 		} else if kind == changePaid && e.Incoming {
 			kind = changeReceived
 		}
-		kinds[kind].add(s.Amount, describeStep(s, e, t))
+		kinds[kind].addItem(s.Amount, describeStep(s, e, t))
 		if risks := describeRisks(book, s, e, t); risks.EN != "" {
 			facts[kind] = append(facts[kind], risks)
 		}

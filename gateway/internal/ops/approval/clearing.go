@@ -7,51 +7,23 @@ import (
 	"slices"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// changeKind is one kind of change in a request about clearing. Its name precedes the sum of its items.
-type changeKind struct {
-	name  admin.Words
-	items []item
-	sum   money.Amount
-}
-
-func (k *changeKind) add(amount money.Amount, words admin.Words) {
-	k.items = append(k.items, item{amount, words})
-	k.sum += amount
-}
-
-// addKinds is addItems with a title that counts and sums each kind separately.
-func addKinds(s *admin.ActSummary, kinds []changeKind) *admin.ActSummary {
-	var all []item
-	title, separator := s.Title, say(": ", "：")
-	for _, k := range kinds {
-		if len(k.items) > 0 {
-			title = say("%s%s%s ¥%s (count %d)", "%s%s%s ¥%s（%d 笔）", title, separator, k.name, k.sum, len(k.items))
-			separator = say("; ", "；")
-			all = append(all, k.items...)
-		}
-	}
-	addItems(s, all).Title = title
-	return s
-}
-
 // listOwnTransfers separates what this region pays from what it collects.
-func (r Reader) listOwnTransfers(all []ledger.Transfer) []changeKind {
-	pays := changeKind{name: say("outgoing transfers of", "应付划款")}
-	collects := changeKind{name: say("incoming transfers of", "应收划款")}
+func (r Reader) listOwnTransfers(all []ledger.Transfer) []*total {
+	pays := newTotal("outgoing transfers of", "应付划款")
+	collects := newTotal("incoming transfers of", "应收划款")
 	for _, t := range all {
 		words := say("¥%s from %s to %s", "¥%s，%s → %s", t.Amount, t.From, t.To)
 		switch r.InForce.Self {
 		case t.From:
-			pays.add(t.Amount, words)
+			pays.addItem(t.Amount, words)
 		case t.To:
-			collects.add(t.Amount, words)
+			collects.addItem(t.Amount, words)
 		}
 	}
-	return []changeKind{pays, collects}
+	return []*total{pays, collects}
 }
 
 // nameSuccessors says who pays or collects in place of a party that has left.
@@ -97,8 +69,8 @@ func (r Reader) summarizeVerdict(c *ledger.JudgeRound) (*admin.ActSummary, error
 	}
 	err := r.View.JudgedRounds("", func(other *ledger.Round, verdict ledger.RoundVerdict) error {
 		if verdict.Clears() && c.Round.Overlaps(other, r.InForce.Self) {
-			s.Facts = append(s.Facts, say("Round %s has already cleared some of the same days. If both rounds take effect, "+
-				"the next round returns the excess.", "批次 %s 已清算其中的业务日。两个批次同时生效时，重复部分由下一批次退回。", other.ID))
+			addFact(s, "Round %s has already cleared some of the same days. If both rounds take effect, "+
+				"the next round returns the excess.", "批次 %s 已清算其中的业务日。两个批次同时生效时，重复部分由下一批次退回。", other.ID)
 		}
 		return nil
 	})

@@ -34,15 +34,15 @@ func (r Reader) summarizeRepair(c *ledger.RepairCore) *admin.ActSummary {
 		{say("Wallets whose backing holds differ", "额度冻结不符的钱包"), c.Wallets},
 		{say("Differences that only get an alarm", "只告警、不重做的差异"), c.Unrepeatable},
 	} {
-		s.Facts = append(s.Facts, say("%s: count %d, sum ¥%s", "%s：%d 笔，合计 ¥%s", kind.name, kind.sum.Count, kind.sum.Amount))
+		addFact(s, "%s: count %d, sum ¥%s", "%s：%d 笔，合计 ¥%s", kind.name, kind.sum.Count, kind.sum.Amount)
 		all.Count += kind.sum.Count
 		all.Amount += kind.sum.Amount
 	}
 	s.Count, s.Sum = all.Count, all.Amount.String()
 	s.Title = say("%s (count %d, sum ¥%s)", "%s（%d 笔，合计 ¥%s）", s.Title, s.Count, s.Sum)
 	for _, m := range c.Examples {
-		s.Facts = append(s.Facts, say("Example for the database's administrator: %s, ¥%s, at %s",
-			"供数据库管理员核对的示例：%s，¥%s，时间 %s", m.Ref, m.Amount, formatMoment(m.At)))
+		addFact(s, "Example for the database's administrator: %s, ¥%s, at %s",
+			"供数据库管理员核对的示例：%s，¥%s，时间 %s", m.Ref, m.Amount, formatMoment(m.At))
 	}
 	return s
 }

@@ -85,7 +85,7 @@ func summarizeGrantChanges(c *ledger.ApproveImport) *admin.ActSummary {
 	moved := of[grantimport.KindWalletRaised].Amount + of[grantimport.KindWalletLowered].Amount + added.Amount
 	if moved > 0 {
 		s.Sum = money.Amount(moved).String()
-		s.Facts = append(s.Facts, say("All changes of wallets, up or down: ¥%s", "钱包余额变动总额（增减均计）：¥%s", s.Sum))
+		addFact(s, "All changes of wallets, up or down: ¥%s", "钱包余额变动总额（增减均计）：¥%s", s.Sum)
 	}
 	s.Facts = append(s.Facts, describeUnchanged(c.Correction)...)
 	s.Facts = append(s.Facts, describeFile(c)...)

@@ -26,8 +26,8 @@ func (r Reader) summarizeRules(c *ledger.SetRules) (*admin.ActSummary, error) {
 	s := newSummary(say("apply rules that take effect on %s", "启用自 %s 起施行的规则", next.EffectiveFrom), warnOfRules())
 	old, none := r.InForce.Rules.At(next.EffectiveFrom)
 	if none != nil {
-		s.Facts = append(s.Facts, say("There is no version to compare it with, so read the whole document in the request.",
-			"没有可比较的版本，请阅读请求中的全文。"))
+		addFact(s, "There is no version to compare it with, so read the whole document in the request.",
+			"没有可比较的版本，请阅读请求中的全文。")
 		return s, nil //nolint:nilerr // The region has no rules for that day.
 	}
 	changes, err := rulebook.Diff(*old, next)
@@ -42,14 +42,14 @@ func (r Reader) summarizeRules(c *ledger.SetRules) (*admin.ActSummary, error) {
 			changed = append(changed, change)
 		}
 	}
-	s.Facts = append(s.Facts, say("Compared with the version of %s, values removed (-): %d, changed (~): %d, added (+): %d",
-		"与自 %s 起施行的版本相比，删除（-）%d 项，变更（~）%d 项，新增（+）%d 项", old.EffectiveFrom, len(removed), len(changed), len(added)))
+	addFact(s, "Compared with the version of %s, values removed (-): %d, changed (~): %d, added (+): %d",
+		"与自 %s 起施行的版本相比，删除（-）%d 项，变更（~）%d 项，新增（+）%d 项", old.EffectiveFrom, len(removed), len(changed), len(added))
 	changes = slices.Concat(removed, changed, added)
 	for _, change := range changes[:min(len(changes), itemsMax)] {
-		s.Facts = append(s.Facts, say("%s", "%s", change))
+		addFact(s, "%s", "%s", change)
 	}
 	if more := len(changes) - itemsMax; more > 0 {
-		s.Facts = append(s.Facts, say("There are %d more, so read the whole document.", "另有 %d 项，请阅读请求中的全文。", more))
+		addFact(s, "There are %d more, so read the whole document.", "另有 %d 项，请阅读请求中的全文。", more)
 	}
 	return s, err
 }
@@ -122,7 +122,7 @@ func summarizeInstitutions(c *ledger.ApproveImport) *admin.ActSummary {
 	}
 	s.Count = l.Added + l.Changed + l.Removed
 	if more := s.Count - len(s.Items); more > 0 {
-		s.Facts = append(s.Facts, say("%d further changes are not listed.", "另有 %d 项变更未列出。", more))
+		addFact(s, "%d further changes are not listed.", "另有 %d 项变更未列出。", more)
 	}
 	return s
 }

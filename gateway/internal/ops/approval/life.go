@@ -12,12 +12,12 @@ import (
 )
 
 var lifeKinds = map[ledger.LifeKind]admin.Words{
-	ledger.LifeMovedOut:       {ZH: "医保关系转出", EN: "insurance moved out"},
-	ledger.LifeDied:           {ZH: "死亡", EN: "death"},
-	ledger.LifeNewNumber:      {ZH: "证件号码变更", EN: "new identity number"},
-	ledger.LifeNewName:        {ZH: "姓名变更", EN: "new name"},
-	ledger.LifeMovedBack:      {ZH: "医保关系转回", EN: "insurance moved back"},
-	ledger.LifeDeathWithdrawn: {ZH: "撤销死亡登记", EN: "death entry withdrawn"},
+	ledger.LifeMovedOut:       say("insurance moved out", "医保关系转出"),
+	ledger.LifeDied:           say("death", "死亡"),
+	ledger.LifeNewNumber:      say("new identity number", "证件号码变更"),
+	ledger.LifeNewName:        say("new name", "姓名变更"),
+	ledger.LifeMovedBack:      say("insurance moved back", "医保关系转回"),
+	ledger.LifeDeathWithdrawn: say("death entry withdrawn", "撤销死亡登记"),
 }
 
 // lifeOrder begins with the events that end grants.
@@ -41,7 +41,7 @@ func (r Reader) summarizeLifeEvents(c *ledger.EnterLifeEvents) *admin.ActSummary
 		}
 		if count := len(s.Items) - earlier; count > 0 {
 			s.Title = say("%s, %s: %d", "%s，%s %d 笔", s.Title, lifeKinds[kind], count)
-			s.Facts = append(s.Facts, say("Total for %s: %d", "%s：%d 笔", lifeKinds[kind], count))
+			addFact(s, "Total for %s: %d", "%s：%d 笔", lifeKinds[kind], count)
 		}
 	}
 	return s

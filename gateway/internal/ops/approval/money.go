@@ -15,12 +15,12 @@ import (
 )
 
 var entryKinds = map[ledger.EntryKind]admin.Words{
-	ledger.EntryCredit:      {ZH: "划入", EN: "credit"},
-	ledger.EntrySpend:       {ZH: "本人支出", EN: "own spending"},
-	ledger.EntryCorrectUp:   {ZH: "更正增加", EN: "upward correction"},
-	ledger.EntryCorrectDown: {ZH: "更正减少", EN: "downward correction"},
-	ledger.EntryClose:       {ZH: "销户清退", EN: "account closure and payout"},
-	ledger.EntryRename:      {ZH: "更名", EN: "change of name"},
+	ledger.EntryCredit:      say("credit", "划入"),
+	ledger.EntrySpend:       say("own spending", "本人支出"),
+	ledger.EntryCorrectUp:   say("upward correction", "更正增加"),
+	ledger.EntryCorrectDown: say("downward correction", "更正减少"),
+	ledger.EntryClose:       say("account closure and payout", "销户清退"),
+	ledger.EntryRename:      say("change of name", "更名"),
 }
 
 func (r Reader) summarizeEntries(c *ledger.PostEntries) (*admin.ActSummary, error) {
@@ -231,8 +231,8 @@ func (r Reader) summarizeDifferences(c *ledger.AcceptDifferences) (*admin.ActSum
 	}
 	link, err := r.View.Link(c.Peer)
 	if link.Recovery != nil && link.Recovery.DifferenceCount > len(items) {
-		s.Facts = append(s.Facts, say("%d differences were found. Only some of them are stored and included in the sums.",
-			"共发现 %d 项差异，仅保存并合计了其中一部分。", link.Recovery.DifferenceCount))
+		addFact(s, "%d differences were found. Only some of them are stored and included in the sums.",
+			"共发现 %d 项差异，仅保存并合计了其中一部分。", link.Recovery.DifferenceCount)
 	}
 	return addItems(s, items), err
 }

@@ -56,18 +56,18 @@ func (r Reader) summarizePlatform(c *access.RegisterPlatform) *admin.ActSummary 
 			formatTime(k.Until)))
 	s.Facts = slices.Concat(r.warnOfPlatform(&k), s.Facts, r.listUndesignated(&k))
 	if old != nil && old.Rate > 0 && k.Rate == 0 {
-		s.Facts = append(s.Facts, say("The limit of %d requests per second is removed.", "每秒 %d 次的速率限制将被取消。", old.Rate))
+		addFact(s, "The limit of %d requests per second is removed.", "每秒 %d 次的速率限制将被取消。", old.Rate)
 	}
 	if k.Rate > 0 {
-		s.Facts = append(s.Facts, say("At most %d requests per second", "每秒最多 %d 次请求", k.Rate))
+		addFact(s, "At most %d requests per second", "每秒最多 %d 次请求", k.Rate)
 	}
 	if cert := strings.TrimSpace(k.CertSubject + " " + k.CertDigest); cert != "" {
-		s.Facts = append(s.Facts, say("Required client certificate: %s", "绑定的客户端证书：%s", cert))
+		addFact(s, "Required client certificate: %s", "绑定的客户端证书：%s", cert)
 	}
 	if k.National != nil {
-		s.Facts = append(s.Facts, say("It uses the national mobile-payment convention.", "使用国家移动支付接口规范。"))
+		addFact(s, "It uses the national mobile-payment convention.", "使用国家移动支付接口规范。")
 		if on := strings.Join(k.National.Switches, ", "); on != "" {
-			s.Facts = append(s.Facts, say("Compatibility switches: %s", "兼容开关：%s", on))
+			addFact(s, "Compatibility switches: %s", "兼容开关：%s", on)
 		}
 	}
 	return s

@@ -27,7 +27,7 @@ func (r Reader) summarizeBeginning(c *ledger.BeginRecovery) *admin.ActSummary {
 		"批准后与所有统筹区开始新的纪元，仍在运行的旧节点将永久停止。请先确认旧节点已无法使用，且所用备份是最新的。"),
 		describeLoss(h), say("New generation: %d", "新的代次：%d", c.Generation))
 	if h.Stage == ledger.StageComparing {
-		s.Facts = append(s.Facts, say("The recovery has already begun, so this changes nothing.", "恢复处理已经开始，此操作不再产生变化。"))
+		addFact(s, "The recovery has already begun, so this changes nothing.", "恢复处理已经开始，此操作不再产生变化。")
 	}
 	return s
 }
@@ -51,8 +51,8 @@ func (r Reader) summarizeFinish() (*admin.ActSummary, error) {
 			open = append(open, string(x.Region))
 		}
 	}
-	s.Facts = append(s.Facts, say("Rebuilt: holds %d, legs %d, refunds %d, grants %d",
-		"已重建：冻结 %d 笔，分项 %d 笔，退费 %d 笔，授权 %d 个", sum.Holds, sum.Legs, sum.Refunds, sum.Grants))
+	addFact(s, "Rebuilt: holds %d, legs %d, refunds %d, grants %d",
+		"已重建：冻结 %d 笔，分项 %d 笔，退费 %d 笔，授权 %d 个", sum.Holds, sum.Legs, sum.Refunds, sum.Grants)
 	if len(open) > 0 {
 		s.Facts = append(s.Facts, say(
 			"Peers left to compare: %d, including %s. Requests that they might have paid are still rejected.",
@@ -60,10 +60,10 @@ func (r Reader) summarizeFinish() (*admin.ActSummary, error) {
 			len(open), strings.Join(open[:min(len(open), itemsShown)], ", ")))
 	}
 	if len(h.Opaque) > 0 {
-		s.Facts = append(s.Facts, say(
+		addFact(s,
 			"Peers that might have paid any request: %d. All requests for visits up to today are still rejected.",
 			"有 %d 个统筹区可能已支付任何请求，就诊日期不晚于今日的请求全部仍将被拒绝。",
-			len(h.Opaque)))
+			len(h.Opaque))
 	}
 	return s, err
 }
@@ -126,12 +126,12 @@ func (r Reader) summarizeAttribution(c *ledger.AttributeHold) (*admin.ActSummary
 		warnOfAttribution(), parties)
 	h, err := r.View.Hold(c.HoldID)
 	if h == nil {
-		s.Facts = append(s.Facts, say("This region has no such hold.", "本统筹区没有该笔冻结。"))
+		addFact(s, "This region has no such hold.", "本统筹区没有该笔冻结。")
 		claim, unread := r.View.Alarm(ledger.AlarmUnattributed, c.HoldID)
 		if claim != nil {
 			s.Count, s.Sum = 1, claim.Amount.String()
-			s.Facts = append(s.Facts, say("Region %s claims a capture of ¥%s, without proof.",
-				"统筹区 %s 称已扣款 ¥%s，但没有证据。", claim.Peer, claim.Amount))
+			addFact(s, "Region %s claims a capture of ¥%s, without proof.",
+				"统筹区 %s 称已扣款 ¥%s，但没有证据。", claim.Peer, claim.Amount)
 		}
 		return s, errors.Join(err, unread)
 	}
@@ -142,13 +142,13 @@ func (r Reader) summarizeAttribution(c *ledger.AttributeHold) (*admin.ActSummary
 		say("Current state of the hold: %s, captured ¥%s", "冻结当前状态：%s，已扣款 ¥%s", h.State, h.Captured),
 	}
 	if h.Account != "" && h.GrantID != c.GrantID {
-		s.Facts = append(s.Facts, say("This corrects the attribution to grant %s", "此操作更正原先归入的授权 %s", h.GrantID))
+		addFact(s, "This corrects the attribution to grant %s", "此操作更正原先归入的授权 %s", h.GrantID)
 	}
 	g, err := r.View.Grant(c.GrantID)
 	if g != nil {
-		s.Facts = append(s.Facts,
-			say("The grant is %s, and its beneficiary is insured in region %s", "授权当前状态：%s，使用人参保地 %s",
-				g.Status, g.BeneficiaryRegion))
+		addFact(s,
+			"The grant is %s, and its beneficiary is insured in region %s", "授权当前状态：%s，使用人参保地 %s",
+			g.Status, g.BeneficiaryRegion)
 	}
 	return s, err
 }

@@ -20,9 +20,9 @@ func summarizeDeletion(c *ledger.OrderDeletion) *admin.ActSummary {
 		say("Identities, with their ended grants: at most %d of the %d that were checked",
 			"身份信息（连同已结束的授权）：已检查 %[2]d 人，最多删除 %[1]d 人", n.Expired, n.Checked))
 	if n.Partial {
-		s.Facts = append(s.Facts, say(
+		addFact(s,
 			"This is only a random sample. The other identities are checked and deleted by the same conditions.",
-			"这只是随机样本。其余人员将按同样的条件检查和删除。"))
+			"这只是随机样本。其余人员将按同样的条件检查和删除。")
 	}
 	return s
 }

@@ -23,25 +23,25 @@ func (r Reader) summarizePayout(c *ledger.SettleIrregular) (*admin.ActSummary, e
 	no, _, err := r.View.SuspenseOwner(&c.Item)
 	p, failed := r.View.Person(no)
 	if p != nil && r.WithPersons {
-		s.Facts = append(s.Facts, say("Payer: %s %s", "共济人：%s %s", p.MaskedName, p.MaskedNumber))
+		addFact(s, "Payer: %s %s", "共济人：%s %s", p.MaskedName, p.MaskedNumber)
 	}
 	doubtful, unread := r.View.MayBePaidOut(&c.Item)
 	if doubtful {
-		s.Facts = append(s.Facts, say("WARNING: this region was restored from a backup, and the item may have been paid "+
+		addFact(s, "WARNING: this region was restored from a backup, and the item may have been paid "+
 			"out before. Check that it is not paid twice.",
-			"注意：本统筹区曾从备份恢复，该款项可能已清退过。请确认没有重复付款。"))
+			"注意：本统筹区曾从备份恢复，该款项可能已清退过。请确认没有重复付款。")
 	}
 	inherited, unknown := r.View.FindInherited(&c.Item)
 	if inherited != nil {
-		s.Facts = append(s.Facts, say(
+		addFact(s,
 			"The item belongs to a payer of region %s, which has left. Check the recipient in that region's records.",
 			"该款项属于已退出的统筹区 %s 的共济人，请在其记录中核实收款人。",
-			inherited.Home))
+			inherited.Home)
 	}
 	if inherited != nil && inherited.InDoubt {
-		s.Facts = append(s.Facts, say(
+		addFact(s,
 			"WARNING: that region may already have executed this refund. Check that it is not paid twice.",
-			"注意：该统筹区可能已经执行过这笔退费。请确认没有重复付款。"))
+			"注意：该统筹区可能已经执行过这笔退费。请确认没有重复付款。")
 	}
 	return addItems(s, []item{{c.Item.Amount, line}}), errors.Join(err, failed, unread, unknown)
 }

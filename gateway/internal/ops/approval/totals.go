@@ -10,6 +10,7 @@ type total struct {
 	name  admin.Words
 	count int
 	sum   money.Amount
+	items []item // only for addKinds
 }
 
 func newTotal(en, zh string) *total { return &total{name: admin.Words{EN: en, ZH: zh}} }
@@ -17,6 +18,11 @@ func newTotal(en, zh string) *total { return &total{name: admin.Words{EN: en, ZH
 func (t *total) add(amount money.Amount) {
 	t.count++
 	t.sum += amount
+}
+
+func (t *total) addItem(amount money.Amount, words admin.Words) {
+	t.add(amount)
+	t.items = append(t.items, item{amount, words})
 }
 
 // listTotals returns a line for each kind that occurs. Callers name the most serious kind first.
@@ -31,4 +37,19 @@ func listTotals(totals ...*total) []admin.Words {
 		}
 	}
 	return lines
+}
+
+// addKinds is addItems with a title that counts and sums each kind separately.
+func addKinds(s *admin.ActSummary, kinds []*total) *admin.ActSummary {
+	var all []item
+	title, separator := s.Title, say(": ", "：")
+	for _, k := range kinds {
+		if len(k.items) > 0 {
+			title = say("%s%s%s ¥%s (count %d)", "%s%s%s ¥%s（%d 笔）", title, separator, k.name, k.sum, len(k.items))
+			separator = say("; ", "；")
+			all = append(all, k.items...)
+		}
+	}
+	addItems(s, all).Title = title
+	return s
 }

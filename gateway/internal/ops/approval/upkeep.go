@@ -21,8 +21,8 @@ func (r Reader) summarizeUpkeep(c *access.SetUpkeep) *admin.ActSummary {
 		if k.Holder == "" {
 			holder = say("kept offline", "离线保管")
 		}
-		s.Facts = append(s.Facts,
-			say("Recovery key (%s): %s", "恢复密钥（%s）：%s", holder, base64.StdEncoding.EncodeToString(k.Public)))
+		addFact(s,
+			"Recovery key (%s): %s", "恢复密钥（%s）：%s", holder, base64.StdEncoding.EncodeToString(k.Public))
 	}
 	issuer := say("The nodes get the keys of the CAs, and renew the certificates of nodes and platforms.",
 		"节点将持有 CA 私钥，并为节点和平台换发证书。")
@@ -31,7 +31,7 @@ func (r Reader) summarizeUpkeep(c *access.SetUpkeep) *admin.ActSummary {
 	}
 	s.Facts = append(s.Facts, issuer)
 	if c.SafeEncrypted {
-		s.Facts = append(s.Facts, say("The requester's safe is encrypted with a passphrase.", "申请人的离线目录已用口令加密。"))
+		addFact(s, "The requester's safe is encrypted with a passphrase.", "申请人的离线目录已用口令加密。")
 	}
 	return s
 }

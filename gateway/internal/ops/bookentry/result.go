@@ -125,5 +125,5 @@ func whyRefused(r adapters.Reason) bilingual.Text {
 	if w, ok := words[string(r)]; ok {
 		return w
 	}
-	return bilingual.Text{EN: "the entry has an invalid format", ZH: "记录格式不正确"}
+	return bilingual.Format("the entry has an invalid format", "记录格式不正确")
 }

@@ -139,7 +139,7 @@ func describeGrant(v ledger.View, g *ledger.GrantRecord, day date.Date) (admin.G
 func describePremiums(v ledger.View, g *ledger.GrantRecord) ([]admin.GrantPremium, error) {
 	var all []ledger.Mandate
 	own := new(ledger.MandatesRecord)
-	ofBeneficiary := state.Key(state.KeyByBeneficiary, state.JoinKey(string(g.Beneficiary)))
+	ofBeneficiary := state.KeyOf(state.KeyByBeneficiary, string(g.Beneficiary))
 	for _, key := range state.Keys(v.State, ofBeneficiary, "", math.MaxInt) {
 		mandates, err := v.Mandates(ledger.LastPart(key))
 		if err != nil {

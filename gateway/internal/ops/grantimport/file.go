@@ -132,7 +132,7 @@ func (r *rowReader) readRow() admin.GrantRow {
 	}
 	if r.file.AsOf != "" && row.AsOf != r.file.AsOf {
 		r.RefuseCell("as_of",
-			bilingual.Text{EN: "the day differs from --as-of: omit that flag", ZH: "该日期与 --as-of 不同：请去掉该选项"})
+			bilingual.Format("the day differs from --as-of: omit that flag", "该日期与 --as-of 不同：请去掉该选项"))
 	}
 	row.Beneficiary.Region, row.Funding = r.readRegion(), r.readFunding(&row)
 	for _, purpose := range policy.PremiumPurposes() {
@@ -169,7 +169,7 @@ func (r *rowReader) readRegion() string {
 		return ""
 	}
 	if len(c.Text) > textMax {
-		r.RefuseCell("beneficiary_region", bilingual.Text{EN: "this is not the code or name of a region", ZH: "不是统筹区的代码或名称"})
+		r.RefuseCell("beneficiary_region", bilingual.Format("this is not the code or name of a region", "不是统筹区的代码或名称"))
 	}
 	return cmp.Or(regionCode.FindString(c.Text), c.Text)
 }
@@ -189,11 +189,10 @@ func (r *rowReader) readFunding(row *admin.GrantRow) string {
 	case row.WalletLeft != "" && row.WalletLeft != "0.00":
 		return string(grant.FundingVirtualLimit)
 	case row.WalletLeft != "" && r.file.Funding == "" && !isOver:
-		r.RefuseCell("wallet_left", bilingual.Text{
-			EN: "a dash or 0 may mean an empty wallet, or a binding that pays directly from the account: add the column " +
+		r.RefuseCell("wallet_left", bilingual.Format(
+			"a dash or 0 may mean an empty wallet, or a binding that pays directly from the account: add the column "+
 				"funding, or --funding virtual_limit for the first and --funding balance for the second",
-			ZH: "横线或0可能表示钱包已用完，也可能表示直接从个人账户扣款：请增加“共济方式”列，或分别用 --funding virtual_limit、--funding balance 指明",
-		})
+			"横线或0可能表示钱包已用完，也可能表示直接从个人账户扣款：请增加“共济方式”列，或分别用 --funding virtual_limit、--funding balance 指明"))
 	}
 	return cmp.Or(r.file.Funding, string(grant.FundingBalance))
 }
@@ -205,10 +204,9 @@ func (r *rowReader) readAmount(column string) string {
 	case c.Empty():
 		return ""
 	case isDash && column == "quota_used" && !r.Cell("used_year").Omitted():
-		r.RefuseCell(column, bilingual.Text{
-			EN: "a dash may mean 0, or the same amount as used_year: write 0.00, or leave the cell empty",
-			ZH: "横线可能表示0，也可能表示与本年已用金额相同：请填0.00或留空",
-		})
+		r.RefuseCell(column, bilingual.Format(
+			"a dash may mean 0, or the same amount as used_year: write 0.00, or leave the cell empty",
+			"横线可能表示0，也可能表示与本年已用金额相同：请填0.00或留空"))
 		return ""
 	case isDash, c.Omitted() && column == "wallet_left":
 		return "0.00"
@@ -264,9 +262,8 @@ func (r *rowReader) readNumber(column string) int {
 		n, _ = strconv.Atoi(m[1]) // the pattern admits only digits
 	}
 	if n == 0 {
-		r.RefuseCell(column, bilingual.Text{
-			EN: "this is not a whole number from 1 to 9999: correct it, or leave the cell empty", ZH: "不是1至9999的整数：请更正或留空",
-		})
+		r.RefuseCell(column, bilingual.Format(
+			"this is not a whole number from 1 to 9999: correct it, or leave the cell empty", "不是1至9999的整数：请更正或留空"))
 	}
 	return n
 }

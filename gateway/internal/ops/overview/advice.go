@@ -49,13 +49,9 @@ func JudgeOwnKeys(in ledger.InForce, now time.Time) []admin.Finding {
 	}
 	return []admin.Finding{{
 		Step: "keys", Failed: true, Seen: id,
-		What: admin.Words{
-			ZH: "本统筹区的密钥已过期或被吊销，无法跨区支付",
-			EN: "the region's key has expired or was revoked, so payments with other regions fail",
-		},
-		Fix: admin.Words{
-			ZH: "请换发统筹区密钥，见 docs/operations/keys.md。", EN: "Renew the region's keys. See docs/operations/keys.md.",
-		},
+		What: say("the region's key has expired or was revoked, so payments with other regions fail",
+			"本统筹区的密钥已过期或被吊销，无法跨区支付"),
+		Fix: say("Renew the region's keys. See docs/operations/keys.md.", "请换发统筹区密钥，见 docs/operations/keys.md。"),
 	}}
 }
 
@@ -68,23 +64,19 @@ func AdviseClearing(in ledger.InForce) []admin.Finding {
 	var out []admin.Finding
 	if _, epoch := d.Center(); epoch == 0 && d.HasInbox(in.Self) {
 		out = append(out, admin.Finding{
-			Step: "clearing", What: admin.Words{ZH: "目录未指定清算中心", EN: "the directory names no clearing center"},
-			Fix: admin.Words{
-				ZH: "一个统筹区缺席即可拖延清算批次。建议请联盟办公室切换到清算中心，见 docs/operations/clearing.md。",
-				EN: "One absent region can delay a round. Ask the federation authority to change over to a center. " +
-					"See docs/operations/clearing.md.",
-			},
+			Step: "clearing", What: say("the directory names no clearing center", "目录未指定清算中心"),
+			Fix: say("One absent region can delay a round. Ask the federation authority to change over to a center. "+
+				"See docs/operations/clearing.md.",
+				"一个统筹区缺席即可拖延清算批次。建议请联盟办公室切换到清算中心，见 docs/operations/clearing.md。"),
 		})
 	}
 	if m, listed := d.Member(in.Self); listed && m.BankAccount().Number == "" {
 		out = append(out, admin.Finding{
 			Step: "clearing",
-			What: admin.Words{ZH: "目录中没有本统筹区的银行账户", EN: "the directory has no bank account for this region"},
-			Fix: admin.Words{
-				ZH: "付款清单和对账单匹配需要该账户。请联盟办公室用 gateway directory alias 补录。",
-				EN: "Payment lists and bank statements need it. Ask the federation authority to add it with " +
-					"gateway directory alias.",
-			},
+			What: say("the directory has no bank account for this region", "目录中没有本统筹区的银行账户"),
+			Fix: say("Payment lists and bank statements need it. Ask the federation authority to add it with "+
+				"gateway directory alias.",
+				"付款清单和对账单匹配需要该账户。请联盟办公室用 gateway directory alias 补录。"),
 		})
 	}
 	return out

@@ -26,13 +26,9 @@ func AdviseSafeDefaults(in ledger.InForce, c config.Operators, leads bool, now t
 	var out []admin.Finding
 	if !c.ApproveImports {
 		out = append(out, admin.Finding{
-			Step: "staff", What: admin.Words{
-				ZH: "一名操作员即可导入余额、规则和定点机构", EN: "one operator can import balances, rules and institutions",
-			},
-			Fix: admin.Words{
-				ZH: "请在每个节点上设置 operators.approve_imports，见 docs/operations/operators.md。",
-				EN: "Set operators.approve_imports on every node. See docs/operations/operators.md.",
-			},
+			Step: "staff", What: say("one operator can import balances, rules and institutions", "一名操作员即可导入余额、规则和定点机构"),
+			Fix: say("Set operators.approve_imports on every node. See docs/operations/operators.md.",
+				"请在每个节点上设置 operators.approve_imports，见 docs/operations/operators.md。"),
 		})
 	}
 	if !leads {
@@ -47,16 +43,12 @@ func AdviseSafeDefaults(in ledger.InForce, c config.Operators, leads bool, now t
 		}
 	}
 	binding, unlimited := listWideKeys(in, now)
-	warn(binding, admin.Words{ZH: "有平台既能创建授权又能支付", EN: "a platform can both create grants and pay"},
-		admin.Words{
-			ZH: "请只为该平台的各密钥保留 payments 或 grants 之一，见 docs/operations/operators.md。",
-			EN: "Leave that platform's keys either payments or grants. See docs/operations/operators.md.",
-		})
-	warn(unlimited, admin.Words{ZH: "有平台密钥可以任何机构的名义支付", EN: "a platform's key can pay in any institution's name"},
-		admin.Words{
-			ZH: "请加 --institution 重新登记该密钥，见 docs/operations/operators.md。",
-			EN: "Register the key again with --institution. See docs/operations/operators.md.",
-		})
+	warn(binding, say("a platform can both create grants and pay", "有平台既能创建授权又能支付"),
+		say("Leave that platform's keys either payments or grants. See docs/operations/operators.md.",
+			"请只为该平台的各密钥保留 payments 或 grants 之一，见 docs/operations/operators.md。"))
+	warn(unlimited, say("a platform's key can pay in any institution's name", "有平台密钥可以任何机构的名义支付"),
+		say("Register the key again with --institution. See docs/operations/operators.md.",
+			"请加 --institution 重新登记该密钥，见 docs/operations/operators.md。"))
 	return out
 }
 

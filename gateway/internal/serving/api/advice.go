@@ -49,15 +49,14 @@ func explainField(p *client.Problem) {
 			ZH: `金额须为带两位小数的字符串（单位元），如 "20.00"；支付金额和限额须大于 "0.00"。`,
 		}
 	case errCode == code.InvalidIDNumber:
-		a = bilingual.Text{
-			EN: "Check that the number matches id_type. A resident identity card number has 18 characters, with a valid " +
+		a = bilingual.Format(
+			"Check that the number matches id_type. A resident identity card number has 18 characters, with a valid "+
 				"date of birth and check digit.",
-			ZH: "请核对号码与证件类型：居民身份证为 18 位，出生日期和校验位须正确。",
-		}
+			"请核对号码与证件类型：居民身份证为 18 位，出生日期和校验位须正确。")
 	case name == "relation":
 		a = adviseWords(wordsOf(policy.Relations())...)
 	case errCode == code.InvalidRelation:
-		a = bilingual.Text{EN: "The payer and the beneficiary must be different people.", ZH: "共济人与使用人不能是同一人。"}
+		a = bilingual.Format("The payer and the beneficiary must be different people.", "共济人与使用人不能是同一人。")
 	}
 	p.Detail, p.DetailZH = a.EN, a.ZH
 }
@@ -122,7 +121,7 @@ func refuseEncoding(body []byte) error {
 	if bytes.HasPrefix(body, []byte{0x1f, 0x8b}) {
 		return invalidRequest("", "The body is compressed with gzip. Send it uncompressed.", "请求体经 gzip 压缩，请不要压缩。")
 	}
-	a := bilingual.Text{EN: "The body is not valid UTF-8. Encode it as UTF-8.", ZH: "请求体不是有效的 UTF-8，请改用 UTF-8 编码。"}
+	a := bilingual.Format("The body is not valid UTF-8. Encode it as UTF-8.", "请求体不是有效的 UTF-8，请改用 UTF-8 编码。")
 	const en, zh = "The body appears to be encoded in %s. Encode it as UTF-8.", "请求体疑似 %s 编码，请改用 UTF-8。"
 	if bytes.Contains(body, []byte("\"\x00")) {
 		a = advisef(en, zh, "UTF-16")

@@ -85,10 +85,9 @@ func readSignature(text string) ([]byte, bilingual.Text) {
 	case isHexSignature(text), isHexSignature(string(der)):
 		return nil, bilingual.Text{EN: "Gongji-Signature is encoded in hex." + fix, ZH: "Gongji-Signature 为十六进制，" + fixZH}
 	case err != nil:
-		return nil, bilingual.Text{
-			EN: "Gongji-Signature is not standard Base64. Use + and /, pad with =, and do not insert line breaks.",
-			ZH: "Gongji-Signature 不是标准 Base64：应使用 + 和 /，以 = 补齐，且不换行。",
-		}
+		return nil, bilingual.Format(
+			"Gongji-Signature is not standard Base64. Use + and /, pad with =, and do not insert line breaks.",
+			"Gongji-Signature 不是标准 Base64：应使用 + 和 /，以 = 补齐，且不换行。")
 	case r == nil && len(der) == rawSignatureSize:
 		return nil, bilingual.Text{
 			EN: "Gongji-Signature is raw R‖S of 64 bytes." + fix, ZH: "Gongji-Signature 为 64 字节的裸 R‖S，" + fixZH,
@@ -98,17 +97,15 @@ func readSignature(text string) ([]byte, bilingual.Text) {
 			EN: "Gongji-Signature is not an SM2 signature." + fix, ZH: "Gongji-Signature 不是 SM2 签名，" + fixZH,
 		}
 	case r[0] >= 0x80 || s[0] >= 0x80:
-		return nil, bilingual.Text{
-			EN: "The DER encoding of Gongji-Signature lacks a leading zero byte. Put 00 before an R or S that begins with " +
+		return nil, bilingual.Format(
+			"The DER encoding of Gongji-Signature lacks a leading zero byte. Put 00 before an R or S that begins with "+
 				"80 to FF.",
-			ZH: "Gongji-Signature 的 DER 缺少前导零字节：R 或 S 的首字节为 80 至 FF 时，须在其前补 00。",
-		}
+			"Gongji-Signature 的 DER 缺少前导零字节：R 或 S 的首字节为 80 至 FF 时，须在其前补 00。")
 	case hasNeedlessZero(r) || hasNeedlessZero(s):
-		return nil, bilingual.Text{
-			EN: "The DER encoding of Gongji-Signature has an extra zero byte. R and S may begin with 00 only before 80 to " +
+		return nil, bilingual.Format(
+			"The DER encoding of Gongji-Signature has an extra zero byte. R and S may begin with 00 only before 80 to "+
 				"FF.",
-			ZH: "Gongji-Signature 的 DER 多了前导零字节：仅当 R 或 S 的首字节为 80 至 FF 时才补 00。",
-		}
+			"Gongji-Signature 的 DER 多了前导零字节：仅当 R 或 S 的首字节为 80 至 FF 时才补 00。")
 	}
 	return der, bilingual.Text{}
 }
@@ -133,16 +130,14 @@ func splitSignature(der cryptobyte.String) ([]byte, []byte) {
 func adviseClaim(reason string, op Operation) bilingual.Text {
 	switch reason {
 	case "replay":
-		return bilingual.Text{
-			EN: "The nonce was already used. Sign every attempt with a new nonce.",
-			ZH: "该随机数已用过，每次发送都须换用新的并重新签名。",
-		}
+		return bilingual.Format(
+			"The nonce was already used. Sign every attempt with a new nonce.",
+			"该随机数已用过，每次发送都须换用新的并重新签名。")
 	case "before_term":
-		return bilingual.Text{
-			EN: "The request's time is before the election of the region's leader. Sign the request again. If the error " +
+		return bilingual.Format(
+			"The request's time is before the election of the region's leader. Sign the request again. If the error "+
 				"persists, your clock is behind.",
-			ZH: "请求时间早于本届主节点上任时间，请重新签名；如持续出现，说明本机时钟偏慢。",
-		}
+			"请求时间早于本届主节点上任时间，请重新签名；如持续出现，说明本机时钟偏慢。")
 	case "role":
 		roles := slices.DeleteFunc(Roles(), func(r Role) bool { return !r.May(op) })
 		return advisef("This call requires a key with one of these roles: %s. Ask the region's security officers.",
@@ -150,8 +145,7 @@ func adviseClaim(reason string, op Operation) bilingual.Text {
 	case "region", "rate", "nonces":
 		return bilingual.Text{} // the code says it
 	}
-	return bilingual.Text{
-		EN: "The key, signature or client certificate was rejected. Test them with gateway platforms check.",
-		ZH: "密钥、签名或客户端证书未通过验证，请用 gateway platforms check 排查。",
-	}
+	return bilingual.Format(
+		"The key, signature or client certificate was rejected. Test them with gateway platforms check.",
+		"密钥、签名或客户端证书未通过验证，请用 gateway platforms check 排查。")
 }

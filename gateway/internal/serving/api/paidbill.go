@@ -61,10 +61,9 @@ func (c *call) explainPaidBill(ctx context.Context, rejection error, institution
 		}
 		paid += p.Paid
 	}
-	detail := bilingual.Text{
-		EN: "Another payment of this bill ID is in progress. Collect nothing until it is confirmed or has ended.",
-		ZH: "该账单号的另一笔支付正在办理。在其确认或结束之前，请勿收款。",
-	}
+	detail := bilingual.Format(
+		"Another payment of this bill ID is in progress. Collect nothing until it is confirmed or has ended.",
+		"该账单号的另一笔支付正在办理。在其确认或结束之前，请勿收款。")
 	if paid > 0 {
 		e.BillPaid = paid.String()
 		detail = bilingual.Format("This bill ID already has a payment of %s yuan. Do not collect that amount again. If "+

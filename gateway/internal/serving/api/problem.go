@@ -47,10 +47,9 @@ func apiError(err error, effect bool) *Error {
 }
 
 func adviseKeyOutage() bilingual.Text {
-	return bilingual.Text{
-		EN: "The region's keys are unavailable. Retry the same request later. The node's /readyz shows the cause.",
-		ZH: "统筹区的密钥暂不可用，请稍后用同一请求重试。原因见该节点的 /readyz。",
-	}
+	return bilingual.Format(
+		"The region's keys are unavailable. Retry the same request later. The node's /readyz shows the cause.",
+		"统筹区的密钥暂不可用，请稍后用同一请求重试。原因见该节点的 /readyz。")
 }
 
 // NewKeyOutage returns the error for a request that had no effect because this node's keys are unavailable.

@@ -62,7 +62,7 @@ var causes = map[string]bilingual.Text{
 
 // ExplainWhy says why an entry is open, as a clause.
 func ExplainWhy(why string) bilingual.Text {
-	return cmp.Or(causes[why], bilingual.Text{EN: "it fits no transfer", ZH: "与各笔划款均不相符"})
+	return cmp.Or(causes[why], bilingual.Format("it fits no transfer", "与各笔划款均不相符"))
 }
 
 func (b *Book) nameOtherSide(e *ledger.BankEntry) bilingual.Text {

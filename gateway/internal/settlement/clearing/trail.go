@@ -53,9 +53,9 @@ func wordsOf(texts ...bilingual.Text) admin.Words {
 func describeMovement(t *ledger.Trail, out *admin.TrailMovement) {
 	out.ID, out.Refund, out.Peer, out.Amount = t.ID, t.IsRefund(), string(t.PairDay.Peer), t.Amount.String()
 	out.Day, out.DayState = t.Day.String(), t.PairDay.State()
-	kind := bilingual.Text{EN: "capture", ZH: "扣款"}
+	kind := bilingual.Format("capture", "扣款")
 	if out.Refund {
-		kind = bilingual.Text{EN: "refund", ZH: "退费"}
+		kind = bilingual.Format("refund", "退费")
 	}
 	texts := []bilingual.Text{bilingual.Format("The %s of ¥%s counts in the business day %s with %s. ",
 		"%s %s 元计入 %s 与 %s 的业务日。", kind, out.Amount, out.Day, out.Peer), {
@@ -63,9 +63,9 @@ func describeMovement(t *ledger.Trail, out *admin.TrailMovement) {
 	}}
 	switch out.DayState {
 	case ledger.DayClosed:
-		texts[1] = bilingual.Text{EN: "The day is signed by both regions", ZH: "该日已由双方签署"}
+		texts[1] = bilingual.Format("The day is signed by both regions", "该日已由双方签署")
 	case ledger.DayDiffering:
-		texts[1] = bilingual.Text{EN: "The day is unsigned because of differences", ZH: "该日因存在差异而未签署"}
+		texts[1] = bilingual.Format("The day is unsigned because of differences", "该日因存在差异而未签署")
 	}
 	for _, id := range out.Rounds {
 		texts = append(texts, bilingual.Format(", and is in %s", "，已纳入 %s", id))
@@ -73,17 +73,17 @@ func describeMovement(t *ledger.Trail, out *admin.TrailMovement) {
 	switch {
 	case len(out.Rounds) > 0:
 	case t.PairDay.ViaCenter:
-		texts = append(texts, bilingual.Text{EN: ", and waits for the center's settlement", ZH: "，等待清算中心结算"})
+		texts = append(texts, bilingual.Format(", and waits for the center's settlement", "，等待清算中心结算"))
 	default:
-		texts = append(texts, bilingual.Text{EN: ", and waits for clearing", ZH: "，等待清算"})
+		texts = append(texts, bilingual.Format(", and waits for clearing", "，等待清算"))
 	}
-	out.What = wordsOf(append(texts, bilingual.Text{EN: ".", ZH: "。"})...)
+	out.What = wordsOf(append(texts, bilingual.Format(".", "。"))...)
 }
 
 func (s *statement) describeTrailRound(r *ledger.Clearing, peers []federation.Region) (admin.TrailRound, error) {
 	out := admin.TrailRound{ID: r.ID, Month: ledger.FormatMonth(r.Month), Why: r.Verdict.Why}
 	what, carrying := bilingual.Format("Round %s of %s", "%[2]s 的清算批次 %[1]s", r.ID, out.Month), r.Transfers
-	none := bilingual.Text{EN: "No transfer is needed, because the net position is zero.", ZH: "净头寸为零，无需划款。"}
+	none := bilingual.Format("No transfer is needed, because the net position is zero.", "净头寸为零，无需划款。")
 	if r.Settlement != nil {
 		h := &r.Settlement.Head
 		out.Settlement, carrying = h.Number, h.ListTransfersWith(s.Self, peers)
@@ -128,16 +128,16 @@ func listTransferSteps(x *admin.ClearingTransfer) []admin.Words {
 	texts := []bilingual.Text{bilingual.Format("Transfer %s: %s pays %s ¥%s. ", "划款 %s：%s 付给 %s %s 元。", x.Reference,
 		x.From, x.To, x.Amount), trailStates[x.State], trailIssues[x.Issue]}
 	if x.PossiblyPaid {
-		texts = append(texts, bilingual.Text{EN: " It may already have been paid.", ZH: "此前可能已经支付。"})
+		texts = append(texts, bilingual.Format(" It may already have been paid.", "此前可能已经支付。"))
 	}
 	steps, own := []admin.Words{wordsOf(texts...)}, x.Paid
 	for _, e := range x.Entries {
-		way, void := bilingual.Text{EN: "paid", ZH: "付出"}, bilingual.Text{}
+		way, void := bilingual.Format("paid", "付出"), bilingual.Text{}
 		if e.Incoming {
-			way = bilingual.Text{EN: "received", ZH: "收到"}
+			way = bilingual.Format("received", "收到")
 		}
 		if e.Void {
-			void = bilingual.Text{EN: " Two operators have taken it out.", ZH: "已由两名操作员剔除。"}
+			void = bilingual.Format(" Two operators have taken it out.", "已由两名操作员剔除。")
 		}
 		steps = append(steps, wordsOf(bilingual.Format("Bank entry %q of %s: %s ¥%s.", "银行流水 %q（%s）：%s %s 元。", e.Serial,
 			e.Day, way, e.Amount), void))

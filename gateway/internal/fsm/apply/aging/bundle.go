@@ -223,7 +223,7 @@ func DropPayments(x *journal.Tx, _ time.Time, cmd *ledger.DropPayments) state.Ou
 	for i := range page.Bundles {
 		c.dropBundle(a.No, &page.Bundles[i])
 	}
-	x.Delete(state.Key(state.KeyPaymentArchive, key))
+	x.Remove(state.KeyPaymentArchive, key)
 	a.Dropped++
 	a.Gone = a.Dropped >= a.Pages
 	x.Store(state.KeyPaymentArchive, ledger.PaymentArchiveKey(a.No), a)

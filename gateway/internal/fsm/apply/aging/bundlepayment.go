@@ -74,9 +74,9 @@ func (c *cutter) bundlePayment(r ledger.Row) (ledger.Bundle, time.Time) {
 	entry := ledger.IDWithTime(p.Created, p.ID)
 	s.rows = append([]ledger.Row{{Key: r.Key, Value: record.Encode(&p)}}, unreported...)
 	if p.Bill.ID != "" { // the bill's own record stays out, because other payments share it
-		s.rows = append(s.rows, ledger.Row{Key: state.Key(state.KeyByBill, state.JoinKey(p.Bill.ID, entry))})
+		s.rows = append(s.rows, ledger.Row{Key: state.KeyOf(state.KeyByBill, p.Bill.ID, entry)})
 	}
-	s.take(state.Key(state.KeyByVisit, state.JoinKey(p.VisitID, entry)), ledger.RegisterKey(ledger.KeyPremiumStage, p.ID))
+	s.take(state.KeyOf(state.KeyByVisit, p.VisitID, entry), ledger.RegisterKey(ledger.KeyPremiumStage, p.ID))
 	for i := range p.Legs {
 		l := &p.Legs[i]
 		s.stays = s.stays || !l.State.Final()

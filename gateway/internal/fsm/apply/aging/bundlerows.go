@@ -37,7 +37,7 @@ func (c *cutter) cutSources() []cutSource {
 		movements = book.MovementPrefix()
 	}
 	uses := func(kind string) cutSource {
-		return cutSource{state.Key(state.KeyLimitUse, state.JoinKey(kind)), c.expireUse}
+		return cutSource{state.KeyOf(state.KeyLimitUse, kind), c.expireUse}
 	}
 	sources := []cutSource{
 		{[]byte{state.KeyPayment}, c.takeByID(c.bundlePayment)},

@@ -66,10 +66,10 @@ func deletePerson(x *journal.Tx, e *ledger.Expiry, no string) int {
 		}
 	}
 	x.Persons.Put(no, nil)
-	x.Delete(state.Key(state.KeyOrder, no))
-	x.Delete(state.Key(state.KeyLife, ledger.PartDeparture+no))
-	x.Delete(state.Key(state.KeyLife, ledger.PartLastUsed+no))
-	x.Delete(state.Key(state.KeyTopUp, payer.TopUpDayKey(no)))
+	x.Remove(state.KeyOrder, no)
+	x.Remove(state.KeyLife, ledger.PartDeparture+no)
+	x.Remove(state.KeyLife, ledger.PartLastUsed+no)
+	x.Remove(state.KeyTopUp, payer.TopUpDayKey(no))
 	return n
 }
 
@@ -84,14 +84,14 @@ func deleteGrant(x *journal.Tx, g *ledger.GrantRecord) {
 		}
 		x.Mandates.Put(ledger.GrantMandatesKey(g.ID), nil)
 	}
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyTopUp, ledger.TopUpListKey(g.ID)), "", ledger.TopUpsMax) {
+	for _, key := range x.ListKeys(state.Key(state.KeyTopUp, ledger.TopUpListKey(g.ID)), ledger.TopUpsMax) {
 		id, _ := x.Get(state.Key(state.KeyTopUp, key))
-		x.Delete(state.Key(state.KeyTopUp, ledger.TopUpKey(string(id))))
-		x.Delete(state.Key(state.KeyTopUp, key))
+		x.Remove(state.KeyTopUp, ledger.TopUpKey(string(id)))
+		x.Remove(state.KeyTopUp, key)
 	}
-	x.Delete(state.Key(state.KeyByPayer, state.JoinKey(payer, g.ID)))
-	x.Delete(state.Key(state.KeyByBeneficiary, state.JoinKey(beneficiary, g.ID)))
-	x.Delete(state.Key(state.KeyByHome, state.JoinKey(g.BeneficiaryRegion, g.ID)))
+	x.Remove(state.KeyByPayer, state.JoinKey(payer, g.ID))
+	x.Remove(state.KeyByBeneficiary, state.JoinKey(beneficiary, g.ID))
+	x.Remove(state.KeyByHome, state.JoinKey(g.BeneficiaryRegion, g.ID))
 	x.Covers.Put(g.ID, nil)
 	x.Grants.Put(g.ID, nil)
 }
@@ -103,5 +103,5 @@ func deleteIndexRecord(x *journal.Tx, rec *ledger.IndexRecord) {
 	}
 	x.Index.Put(state.JoinKey(rec.Beneficiary, id), nil)
 	x.EndedIndex.Put(state.JoinKey(rec.Beneficiary, id), nil)
-	x.Delete(state.Key(state.KeyIndexID, id))
+	x.Remove(state.KeyIndexID, id)
 }

@@ -45,7 +45,7 @@ func OrderDeletion(x *journal.Tx, now time.Time, c *ledger.OrderDeletion) state.
 	d.Ordered, d.Operator, d.Second, d.KeyID, d.Signature = ordered, c.Operator, c.Second, "", nil
 	d.After, d.Persons, d.Grants, d.Finished = nil, 0, 0, time.Time{}
 	keepDeletion(x, &d)
-	x.Delete(state.Key(state.KeyMeta, ledger.MetaDeletionReports))
+	x.Remove(state.KeyMeta, ledger.MetaDeletionReports)
 	x.BeginLastUsed()
 	auditDeletion(x, &d, event, auditlog.ResultDone,
 		access.Attr("evidence", strconv.FormatUint(d.Through.Evidence, 10)),

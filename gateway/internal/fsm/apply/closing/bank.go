@@ -55,7 +55,7 @@ func KeepFormerAccounts(x *journal.Tx, old, next *federation.Directory) {
 
 // AwaitFirstList notes that this region has had rounds before the upgrade that brings payment lists.
 func AwaitFirstList(x *journal.Tx) {
-	if len(state.Keys(x.Txn, state.Key(state.KeyClearing, ledger.PartRound), "", 1)) > 0 {
+	if len(x.ListKeys(state.Key(state.KeyClearing, ledger.PartRound), 1)) > 0 {
 		x.Store(state.KeyBank, ledger.PartListsBegan, new(ledger.ListsBegan))
 	}
 }

@@ -72,9 +72,9 @@ func adoptChain(x *journal.Tx) bool {
 			adopted = true
 		}
 	}
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyCenter, ledger.PartCenterMonth), "", math.MaxInt) {
+	for _, key := range x.ListKeys(state.Key(state.KeyCenter, ledger.PartCenterMonth), math.MaxInt) {
 		if !slices.Contains(keys, key) {
-			x.Delete(state.Key(state.KeyCenter, key))
+			x.Remove(state.KeyCenter, key)
 		}
 	}
 	return adopted
@@ -90,7 +90,7 @@ func dropLateLines(x *journal.Tx, closed date.Date) {
 			x.Fail(err)
 			for i := range lines {
 				if lines[i].Month <= closed {
-					x.Delete(state.Key(state.KeyCenter, ledger.CenterLineKey(month, party, &lines[i])))
+					x.Remove(state.KeyCenter, ledger.CenterLineKey(month, party, &lines[i]))
 				}
 			}
 		}
@@ -129,7 +129,7 @@ func AddDeposits(x *journal.Tx, now time.Time, c *ledger.AddDeposits) state.Outc
 // mayCorrect reports whether the day of a correction was deposited in the version that the correction replaces.
 func mayCorrect(x *journal.Tx, book *ledger.CenterBook, d *ledger.Deposit) bool {
 	first := ledger.Deposit{Day: d.Correction.Replaces}
-	in, _, err := x.View().FindSettlementOf(book, first.Line(), ledger.FindMonth(date.Of(x.Now)))
+	in, _, err := x.View().FindSettlementOf(book, first.Line(), ledger.FindMonth(x.Today()))
 	stored, unread := x.View().CenterDeposit(d.Day.A, d.Day.B, first.ID())
 	x.Fail(err)
 	x.Fail(unread)
@@ -177,7 +177,7 @@ func RestoreLines(x *journal.Tx, _ time.Time, c *ledger.RestoreLines) state.Outc
 	x.Fail(err)
 	for i := range stale {
 		for _, key := range listKeys(&stale[i]) {
-			x.Delete(state.Key(state.KeyCenter, key))
+			x.Remove(state.KeyCenter, key)
 		}
 	}
 	for i := range c.Lines {

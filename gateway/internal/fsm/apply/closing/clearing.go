@@ -55,7 +55,7 @@ func endPledge(x *journal.Tx, id string, organizer federation.Region) *ledger.Ro
 	if old == nil || old.ID != id || old.Organizer != organizer {
 		return nil
 	}
-	x.Delete(state.Key(state.KeyClearing, ledger.PartPledge))
+	x.Remove(state.KeyClearing, ledger.PartPledge)
 	return old
 }
 
@@ -79,8 +79,8 @@ func KeepRound(x *journal.Tx, now time.Time, c *ledger.KeepRound) state.Outcome 
 	pledged := endPledge(x, r.ID, r.Organizer) != nil
 	if old := state.Load[ledger.RoundVerdict](x.State, state.KeyClearing, ledger.PartVerdict+r.ID); old != nil &&
 		old.Why == ledger.RoundUnverified { // this copy does verify
-		x.Delete(state.Key(state.KeyClearing, ledger.PartVerdict+r.ID))
-		x.Delete(state.Key(state.KeyClearing, ledger.PartRound+r.ID))
+		x.Remove(state.KeyClearing, ledger.PartVerdict+r.ID)
+		x.Remove(state.KeyClearing, ledger.PartRound+r.ID)
 		payer.ResolveAlarm(x, now, &ledger.ResolveAlarm{
 			What: ledger.AlarmRoundUnverified, ID: r.ID, Reason: "its signatures now verify",
 		})
@@ -141,7 +141,7 @@ func MarkTransfers(x *journal.Tx, _ time.Time, c *ledger.MarkTransfers) state.Ou
 		reopenRejected(x, c.ID)
 		resolveLateTransfers(x, all)
 	}
-	return state.Outcome{ID: c.ID}
+	return state.Accept(c.ID)
 }
 
 func resolveLateTransfers(x *journal.Tx, all *ledger.MarkTransfers) {

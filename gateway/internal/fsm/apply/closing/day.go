@@ -102,7 +102,7 @@ func CloseDay(x *journal.Tx, now time.Time, c *ledger.CloseDay) state.Outcome {
 		depositClosedDay(x, d)
 	}
 	x.FoldSums(d)
-	x.Delete(state.Key(state.KeyPairDay, ledger.PairDayKey(ledger.PartReport, peer, d.Day)))
+	x.Remove(state.KeyPairDay, ledger.PairDayKey(ledger.PartReport, peer, d.Day))
 	return state.Outcome{}
 }
 
@@ -139,10 +139,10 @@ func mayAmend(x *journal.Tx, peer federation.Region, a ledger.Amendment) bool {
 
 func amendMovement(x *journal.Tx, now time.Time, peer federation.Region, a ledger.Amendment) {
 	if a.Old.Amount > 0 {
-		x.Delete(state.Key(state.KeyPairDay, x.SumMovement(peer, a.Old, -1)))
+		x.Remove(state.KeyPairDay, x.SumMovement(peer, a.Old, -1))
 	}
 	if x.Format >= ledger.FormatHistory {
-		x.Delete(state.Key(state.KeyPairMovement, a.New.ID+string(peer)))
+		x.Remove(state.KeyPairMovement, a.New.ID+string(peer))
 	}
 	a.New.Day = x.PlaceMovement(peer, a.New)
 	if a.Old.Amount > 0 && x.Format >= ledger.FormatAlarms {

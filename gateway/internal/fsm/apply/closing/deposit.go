@@ -87,7 +87,7 @@ func storeDeposit(x *journal.Tx, d *ledger.PairDay, own *ledger.OwnDeposit) {
 func storeWaiting(x *journal.Tx, w *ledger.WaitingDays) {
 	key := ledger.PairDayKey(ledger.PartWaitingDays, w.Peer, w.Month)
 	if w.Days == 0 {
-		x.Delete(state.Key(state.KeySettlement, key))
+		x.Remove(state.KeySettlement, key)
 	} else {
 		x.Store(state.KeySettlement, key, w)
 	}

@@ -35,7 +35,7 @@ func SettleIrregular(x *journal.Tx, now time.Time, c *ledger.SettleIrregular) st
 	x.StoreIrregular(i)
 	ids := []string{i.ID}
 	legs := state.Key(state.KeyClearing, ledger.PartUnsettled+i.ID[:strings.LastIndexByte(i.ID, '-')+1])
-	open := state.Keys(x.Txn, legs, "", math.MaxInt) // at most one for each leg and for each of its refunds
+	open := x.ListKeys(legs, math.MaxInt) // at most one for each leg and for each of its refunds
 	isLeg := func(key string) bool { return !(&ledger.PairMovement{ID: key}).IsRefund() }
 	if id, ok := payment.OfHold(i.ID); ok && !slices.ContainsFunc(open, isLeg) {
 		ids = append(ids, id)
@@ -50,5 +50,5 @@ func SettleIrregular(x *journal.Tx, now time.Time, c *ledger.SettleIrregular) st
 			})
 		}
 	}
-	return state.Outcome{ID: i.ID}
+	return state.Accept(i.ID)
 }

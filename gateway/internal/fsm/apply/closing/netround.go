@@ -28,7 +28,7 @@ func admitUnpledged(x *journal.Tx, now time.Time, r *ledger.Round) bool {
 		old := state.Load[ledger.Round](x.State, state.KeyClearing, key)
 		outdated := func(l ledger.ClearingLine) bool { return isOutdated(x, l) }
 		if old != nil && old.ID == r.ID && slices.Equal(old.Lines, r.Lines) && !slices.ContainsFunc(r.Lines, outdated) {
-			x.Delete(state.Key(state.KeyClearing, key))
+			x.Remove(state.KeyClearing, key)
 			return true
 		}
 	}
@@ -66,7 +66,7 @@ func ConfirmRound(x *journal.Tx, now time.Time, c *ledger.ConfirmRound) state.Ou
 		return state.Refuse(code.WrongState)
 	}
 	if replaces {
-		x.Delete(state.Key(state.KeyClearing, ledger.PartMarks+r.ID)) // an unconfirmed round has none
+		x.Remove(state.KeyClearing, ledger.PartMarks+r.ID) // an unconfirmed round has none
 		payer.ResolveAlarm(x, now, &ledger.ResolveAlarm{
 			What: ledger.AlarmRoundUnverified, ID: r.ID, Reason: "the genuine round has arrived",
 		})
@@ -105,13 +105,13 @@ func AddConfirmations(x *journal.Tx, now time.Time, c *ledger.AddConfirmations) 
 	if verdict.Why != ledger.RoundUnconfirmed { // operators have rejected it, and other parties may be about to pay it
 		return state.Outcome{Detail: stopRound(x, r, ledger.RoundVerdict{Why: ledger.RoundDropped, By: r.Organizer}).Detail}
 	}
-	x.Delete(state.Key(state.KeyClearing, ledger.PartVerdict+r.ID))
+	x.Remove(state.KeyClearing, ledger.PartVerdict+r.ID)
 	resolveStall(x, now, r, "all parties have now confirmed it", "")
 	if verdict.Objector != "" { // its lines may be in another round by now
 		disputed := ledger.RoundVerdict{Why: ledger.RoundDisputed, By: verdict.Objector}
 		return state.Outcome{Detail: stopRound(x, r, disputed).Detail}
 	}
-	return state.Outcome{ID: r.ID}
+	return state.Accept(r.ID)
 }
 
 // endStall follows the rejection of an unconfirmed round. Two of them use up the organizer's time for the month.

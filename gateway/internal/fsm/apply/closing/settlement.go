@@ -40,8 +40,8 @@ func storeSettlement(x *journal.Tx, s *ledger.Settlement) {
 // dropHeadsAfter makes a number the last one, and stores m.
 func dropHeadsAfter(x *journal.Tx, m *ledger.Membership, number int) {
 	for ; m.Last > number; m.Last-- {
-		x.Delete(state.Key(state.KeySettlement, ledger.PartHead+ledger.NumberKey(m.Last)))
-		x.Delete(state.Key(state.KeySettlement, ledger.PartSettlement+ledger.NumberKey(m.Last)))
+		x.Remove(state.KeySettlement, ledger.PartHead+ledger.NumberKey(m.Last))
+		x.Remove(state.KeySettlement, ledger.PartSettlement+ledger.NumberKey(m.Last))
 	}
 	m.Last = number
 	x.Store(state.KeySettlement, ledger.PartMembership, m)
@@ -137,7 +137,7 @@ func CheckSettlement(x *journal.Tx, now time.Time, c *ledger.CheckSettlement) st
 		x.Store(state.KeySettlement, ledger.PartDispute+d.ID, d)
 		x.RaiseMoneyAlarm(ledger.AlarmExtractWrong, d.ID, d.Center, s.AsRound().SumTransfers(x.Self))
 	} else {
-		x.Delete(state.Key(state.KeySettlement, ledger.PartDispute+s.ID()))
+		x.Remove(state.KeySettlement, ledger.PartDispute+s.ID())
 		payer.ResolveAlarm(x, now, ledger.NewResolveCleared(ledger.AlarmExtractWrong, s.ID()))
 	}
 	storeSettlement(x, s)
@@ -162,7 +162,7 @@ func AcceptSettlement(x *journal.Tx, now time.Time, c *ledger.AcceptSettlement) 
 	payer.ResolveAlarm(x, now, &ledger.ResolveAlarm{
 		What: ledger.AlarmExtractWrong, ID: c.ID, Reason: ledger.RoundAccepted, By: c.Operator,
 	})
-	return state.Outcome{ID: c.ID}
+	return state.Accept(c.ID)
 }
 
 // KeepDispute keeps the first proof for each ID.

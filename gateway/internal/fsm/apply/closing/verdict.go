@@ -137,7 +137,7 @@ func JudgeRound(x *journal.Tx, now time.Time, c *ledger.JudgeRound) state.Outcom
 	case why == ledger.RoundDisputed && old.TakesObjection(x.Format):
 		old.Objector = c.Verdict.By
 		x.Store(state.KeyClearing, ledger.PartVerdict+r.ID, old)
-		return state.Outcome{ID: r.ID}
+		return state.Accept(r.ID)
 	case why == ledger.RoundUnverified || why == ledger.RoundDisputed || old != nil && old.Why == why:
 		return state.Outcome{ID: c.Round.ID, Replay: true}
 	case why == ledger.RoundAlone && r == nil && areDue(x, c.Round.Lines) &&
@@ -172,7 +172,7 @@ func JudgeRound(x *journal.Tx, now time.Time, c *ledger.JudgeRound) state.Outcom
 			What: roundAlarms[why], ID: r.ID, Reason: c.Verdict.Why, By: c.Operator,
 		})
 	}
-	return state.Outcome{ID: r.ID}
+	return state.Accept(r.ID)
 }
 
 // replacesUnverified reports whether a net round with trusted signatures but unknown lines replaces an unverified copy.
@@ -218,7 +218,7 @@ func recountCleared(x *journal.Tx, r *ledger.Round) {
 		if peer == "" {
 			continue
 		}
-		x.Delete(state.Key(state.KeyClearing, ledger.PairDayKey(ledger.PartCleared, peer, l.Month)))
+		x.Remove(state.KeyClearing, ledger.PairDayKey(ledger.PartCleared, peer, l.Month))
 		for _, round := range all {
 			for _, other := range round.Lines {
 				if other.FindPeer(x.Self) == peer && other.Month == l.Month {

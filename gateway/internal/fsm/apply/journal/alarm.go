@@ -58,12 +58,12 @@ func (x *Tx) RaiseFoundAlarm(_ time.Time, c *ledger.RaiseAlarm) state.Outcome {
 	}
 	switch a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(c.What, c.ID)); {
 	case a != nil && x.Format >= ledger.FormatRoutine && a.WasCleared():
-		x.Delete(state.Key(state.KeyAlarm, ledger.AlarmKey(c.What, c.ID))) // so that it opens with any amount
+		x.Remove(state.KeyAlarm, ledger.AlarmKey(c.What, c.ID)) // so that it opens with any amount
 	case a != nil && a.Amount >= c.Amount:
 		return state.Outcome{ID: c.ID, Replay: true}
 	}
 	x.RaiseMoneyAlarm(c.What, c.ID, c.Peer, c.Amount)
-	return state.Outcome{ID: c.ID}
+	return state.Accept(c.ID)
 }
 
 // RaiseShortfall raises the alarm of a payment that has just become captured with less money than was confirmed.

@@ -96,7 +96,7 @@ func (x *Tx) ForgetFeed(now time.Time, item state.Deadline) bool {
 			due = end.Add(forgetNoticesLate)
 			break
 		}
-		x.Delete(state.Key(state.KeyFeed, ledger.FeedEntryKey(e.Number)))
+		x.Remove(state.KeyFeed, ledger.FeedEntryKey(e.Number))
 		f.Forgotten = e.Number
 	}
 	x.SetDeadline(state.DueFeed, feedDeadline, &f.Due, due)

@@ -5,7 +5,6 @@ package journal
 
 import (
 	"gongji/federation"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
@@ -19,13 +18,13 @@ func (x *Tx) StoreIrregular(i *ledger.Irregular) {
 	if i.End == "" {
 		x.Store(state.KeyClearing, ledger.PartUnsettled+i.ID, i)
 	} else {
-		x.Delete(state.Key(state.KeyClearing, ledger.PartUnsettled+i.ID))
+		x.Remove(state.KeyClearing, ledger.PartUnsettled+i.ID)
 	}
 }
 
 // OpenIrregular adds an irregular item to the current day with a peer.
 func (x *Tx) OpenIrregular(id, kind, peer string, amount money.Amount) {
-	d := x.FindPairDay(federation.Region(peer), date.Of(x.Now))
+	d := x.FindPairDay(federation.Region(peer), x.Today())
 	x.KeepPairDay(d) // the day is listed even if it has no movement
 	x.StoreIrregular(&ledger.Irregular{ID: id, Kind: kind, Peer: d.Peer, Day: d.Day, Amount: amount})
 }

@@ -130,7 +130,7 @@ func (x *Tx) ForgetNotices(now time.Time, item state.Deadline) bool {
 			due = end.Add(forgetNoticesLate)
 			break
 		}
-		x.Delete(state.Key(state.KeyNotice, ledger.NoticeKey(platform, n.Number)))
+		x.Remove(state.KeyNotice, ledger.NoticeKey(platform, n.Number))
 		f.Forgotten = n.Number
 	}
 	x.SetDeadline(state.DueNotices, platform, &f.Due, due)
@@ -144,7 +144,7 @@ func (x *Tx) ListPlatforms() []string {
 	for _, key := range x.Office.Platforms {
 		names[key.Platform] = true
 	}
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyNotice, ledger.FeedKey("")), "", math.MaxInt) {
+	for _, key := range x.ListKeys(state.Key(state.KeyNotice, ledger.FeedKey("")), math.MaxInt) {
 		names[key[len(ledger.FeedKey("")):]] = true
 	}
 	return slices.Sorted(maps.Keys(names))

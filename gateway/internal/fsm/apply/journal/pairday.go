@@ -110,7 +110,7 @@ func (x *Tx) KeepPairDay(d *ledger.PairDay) {
 	case d.IsOpen(x.Self):
 		x.Store(state.KeyPairDay, key, d)
 	default:
-		x.Delete(state.Key(state.KeyPairDay, key))
+		x.Remove(state.KeyPairDay, key)
 	}
 }
 

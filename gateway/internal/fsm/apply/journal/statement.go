@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/ledger"
@@ -57,7 +56,7 @@ func (x *Tx) InstitutionName(institution string) string {
 	if x.Format < ledger.FormatWallet {
 		return ""
 	}
-	rules, _ := x.Rules.At(date.Of(x.Now)) // without rules, only the table is read
+	rules, _ := x.Rules.At(x.Today()) // without rules, only the table is read
 	found, err := x.View().Institution(rules, institution)
 	x.Fail(err)
 	if found == nil {

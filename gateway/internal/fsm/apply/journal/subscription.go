@@ -21,7 +21,7 @@ func (x *Tx) subscriptionOf(platform string) *ledger.Subscription {
 func (x *Tx) changeSubscription(platform string, s *ledger.Subscription) state.Outcome {
 	x.Store(state.KeySubscription, platform, s)
 	x.Effects.Subscribed = true
-	return state.Outcome{ID: platform}
+	return state.Accept(platform)
 }
 
 // AllowAddress allows or withdraws an address for a platform's notices.

@@ -7,6 +7,7 @@ import (
 	"math"
 	"time"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -104,12 +105,15 @@ func (x *Tx) Deletion() ledger.Deletion {
 // MaskNewFlag ignores a field that nodes of the first format do not see, as long as there may be one.
 func (x *Tx) MaskNewFlag(set bool) bool { return set && x.Format >= ledger.FormatNotices }
 
+// Today returns the day of the command's stamp.
+func (x *Tx) Today() date.Date { return date.Of(x.Now) }
+
 // HasKey reports whether a stored key begins with a prefix. It does not see the changes in tables.
-func (x *Tx) HasKey(prefix []byte) bool { return len(state.Keys(x.Txn, prefix, "", 1)) > 0 }
+func (x *Tx) HasKey(prefix []byte) bool { return len(x.ListKeys(prefix, 1)) > 0 }
 
 // MoveRows gives the rows under one prefix another, and returns the rest of their keys. They belong to no table.
 func (x *Tx) MoveRows(from, to []byte) []string {
-	keys := state.Keys(x.Txn, from, "", math.MaxInt)
+	keys := x.ListKeys(from, math.MaxInt)
 	for i, key := range keys {
 		old := state.Key(from[0], key)
 		value, _ := x.Get(old)

@@ -261,7 +261,7 @@ func forgetSecrets(x *journal.Tx, old, next *federation.Directory) {
 		name := ledger.MetaSecret + string(peer)
 		switchesToInbox := next.ByInbox(x.Self, peer) && !old.ByInbox(x.Self, peer)
 		if switchesToInbox && state.Load[ledger.PeerSecret](x.State, state.KeyMeta, name) != nil {
-			x.Delete(state.Key(state.KeyMeta, name))
+			x.Remove(state.KeyMeta, name)
 		}
 	}
 }

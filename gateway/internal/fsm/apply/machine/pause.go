@@ -69,7 +69,7 @@ func askAgain(x *journal.Tx, now time.Time, c *ledger.AskAgain) state.Outcome {
 	}
 	h.WakeAt, h.Wait = now, hold.EnquiryWait
 	payer.RunHoldActions(x, now, h, h.Expire(now))
-	return state.Outcome{ID: h.ID}
+	return state.Accept(h.ID)
 }
 
 // retryRefund never revives a refund that has failed: its platform was told so, and may have paid in cash.
@@ -100,5 +100,5 @@ func retryRefund(x *journal.Tx, now time.Time, c *ledger.RetryRefund) state.Outc
 			DetailZH: "本统筹区没有该笔待办退费，请用 gateway payment show 查看；已失败的退费须由平台重新发起。",
 		}
 	}
-	return state.Outcome{ID: c.RefundID}
+	return state.Accept(c.RefundID)
 }

@@ -125,7 +125,7 @@ func handleWaiting(x *journal.Tx, now time.Time, key []byte, found bool) {
 	if w == nil {
 		return
 	}
-	x.Delete(state.Key(state.KeyPaymentArchive, ledger.PartWaiting+string(key)))
+	x.Remove(state.KeyPaymentArchive, ledger.PartWaiting+string(key))
 	id := string(key[1:])
 	payer.ResolveAlarm(x, now, &ledger.ResolveAlarm{
 		What: ledger.AlarmArchiveNeeded, ID: id, Reason: "the archive was read", By: ledger.ByGateway,

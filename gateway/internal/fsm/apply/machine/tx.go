@@ -95,7 +95,7 @@ func recordLeader(x *journal.Tx, now time.Time, c *ledger.LeaderNote) state.Outc
 		return state.Refuse(code.InvalidRequest)
 	}
 	if known := state.Keys(x.Txn, []byte{state.KeyArchive, 'l'}, "", ledger.LeadersMax); len(known) == ledger.LeadersMax {
-		x.Delete(state.Key(state.KeyArchive, known[0]))
+		x.Remove(state.KeyArchive, known[0])
 	}
 	x.Set(ledger.LeaderKey(now), []byte(c.Node))
 	return state.Outcome{}

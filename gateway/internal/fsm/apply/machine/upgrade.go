@@ -78,7 +78,7 @@ func prepareFormats(x *journal.Tx, from, to int) {
 		x.PacesEnds = true
 		x.ReloadDeadlines()
 	}
-	if reaches(ledger.FormatBills) && len(state.Keys(x.Txn, []byte{state.KeyGrant}, "", 1)) > 0 {
+	if reaches(ledger.FormatBills) && len(x.ListKeys([]byte{state.KeyGrant}, 1)) > 0 {
 		payer.ChangeCoreLoss(x, func(loss *ledger.CoreLoss) { loss.Changed = x.Now })
 	}
 }

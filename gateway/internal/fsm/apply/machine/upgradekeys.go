@@ -84,14 +84,14 @@ func convertMovement(x *journal.Tx, key string) {
 		return
 	}
 	if _, has := x.Get(state.Key(state.KeyPairDay, x.View().KeyInDay(federation.Region(key[cut:]), m.Day, m.ID))); has {
-		x.Delete(state.Key(state.KeyPairMovement, key))
+		x.Remove(state.KeyPairMovement, key)
 	}
 }
 
 func convertDayEntry(x *journal.Tx, key string) {
 	if e := state.Load[ledger.DayEntry](x.State, state.KeyDayList, key); e != nil &&
 		ledger.IsListedByID(x.Self, e.ID, e.At) {
-		x.Delete(state.Key(state.KeyDayList, key))
+		x.Remove(state.KeyDayList, key)
 	}
 }
 
@@ -108,6 +108,6 @@ func convertBillIndex(x *journal.Tx, key string) {
 	}
 	p := x.Payments.Get(parts[1][ledger.DateBytes:])
 	if p != nil && p.Bill.ID == parts[0] && visit.NameInBill(x, p, parts[1]) {
-		x.Delete(state.Key(state.KeyByBill, key))
+		x.Remove(state.KeyByBill, key)
 	}
 }

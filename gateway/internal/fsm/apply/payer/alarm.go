@@ -52,7 +52,7 @@ func ResolveAlarm(x *journal.Tx, now time.Time, c *ledger.ResolveAlarm) state.Ou
 		approveWithheldEnds(x)
 	}
 	noteResolved(x, a)
-	return state.Outcome{ID: a.ID}
+	return state.Accept(a.ID)
 }
 
 func markResolved(x *journal.Tx, now time.Time, a *ledger.AlarmRecord, by, reason string) {

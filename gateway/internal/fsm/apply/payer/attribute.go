@@ -112,7 +112,7 @@ func findOnlyGrant(x *journal.Tx, h *ledger.HoldRecord, patient string) *ledger.
 		return nil
 	}
 	var only *ledger.GrantRecord
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyByBeneficiary, state.JoinKey(patient)), "", ledger.PageMax) {
+	for _, key := range x.ListKeys(state.KeyOf(state.KeyByBeneficiary, patient), ledger.PageMax) {
 		g := x.Grants.Get(state.SplitKey([]byte(key))[1])
 		if g == nil || !MayHavePaid(x, g, p) {
 			continue

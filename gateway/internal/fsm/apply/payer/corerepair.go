@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -89,14 +88,14 @@ func suspendLostRefund(x *journal.Tx, key string) {
 // no decision, and only excuses them in the reconciliation.
 func keepLack(x *journal.Tx, gap ledger.CoreGap) {
 	item := &ledger.Irregular{
-		ID: gap.Ref + ledger.CaptureSuffix, Kind: ledger.IrregularCoreLoss, Peer: x.Self, Day: date.Of(x.Now),
+		ID: gap.Ref + ledger.CaptureSuffix, Kind: ledger.IrregularCoreLoss, Peer: x.Self, Day: x.Today(),
 		Amount: gap.Capture, Refunded: gap.Refunds,
 	}
 	if old := findLack(x, gap.Ref); old != nil {
 		item.Day = old.Day
-		x.Delete(state.Key(state.KeyLife, ledger.PartCoreLack+gap.Ref))
-		x.Delete(state.Key(state.KeyClearing, ledger.PartIrregular+old.Day.String()+old.ID))
-		x.Delete(state.Key(state.KeyClearing, ledger.PartUnsettled+old.ID))
+		x.Remove(state.KeyLife, ledger.PartCoreLack+gap.Ref)
+		x.Remove(state.KeyClearing, ledger.PartIrregular+old.Day.String()+old.ID)
+		x.Remove(state.KeyClearing, ledger.PartUnsettled+old.ID)
 	}
 	if item.Amount == item.Refunded {
 		item.End, item.Ended = ledger.EndRefunded, x.Now
@@ -141,7 +140,7 @@ func keepGapAlarm(x *journal.Tx, gap ledger.CoreGap) {
 		closeAlarm(x, ledger.AlarmHoldForgotten, gap.Ref, reason)
 		return
 	}
-	x.Delete(state.Key(state.KeyAlarm, ledger.AlarmKey(ledger.AlarmCoreLacks, gap.Ref)))
+	x.Remove(state.KeyAlarm, ledger.AlarmKey(ledger.AlarmCoreLacks, gap.Ref))
 	x.RaiseMoneyAlarm(ledger.AlarmCoreLacks, gap.Ref, "", gap.Amount())
 }
 
@@ -156,5 +155,5 @@ func SettleLack(x *journal.Tx, item *ledger.Irregular, c *ledger.SettleIrregular
 	ResolveAlarm(x, x.Now, &ledger.ResolveAlarm{
 		What: ledger.AlarmCoreLacks, ID: item.HoldID(), Reason: c.End + ": " + c.Reference, By: c.Operator,
 	})
-	return state.Outcome{ID: item.ID}
+	return state.Accept(item.ID)
 }

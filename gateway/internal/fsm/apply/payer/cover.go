@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/apply/journal"
@@ -109,7 +108,7 @@ func replaceHolds(x *journal.Tx, c *ledger.Cover, left money.Amount) {
 
 // protectFloor keeps a cover's next hold from taking the account's minimum balance.
 func protectFloor(x *journal.Tx, c *ledger.Cover) {
-	if rules, err := x.Rules.At(date.Of(x.Now)); err == nil {
+	if rules, err := x.Rules.At(x.Today()); err == nil {
 		c.Floor = rules.RetainedFloor
 	}
 }

@@ -82,7 +82,7 @@ func beginLastReturns(x *journal.Tx, wallet string) {
 
 // OpenKeptItems leaves all such money to the operators after a restore, which may have lost its item and a payout.
 func OpenKeptItems(x *journal.Tx) {
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyLife, ledger.PartKept), "", math.MaxInt) {
+	for _, key := range x.ListKeys(state.Key(state.KeyLife, ledger.PartKept), math.MaxInt) {
 		_, item, _ := strings.Cut(key, " ")
 		if r := findSuspenseReturn(x, item); r != nil {
 			x.Delete(ledger.KeptKey(r.Wallet, item))

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"gongji/adapters"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/apply/journal"
@@ -39,7 +38,7 @@ func reopenDeparted(x *journal.Tx, no string) func() {
 
 // GrantIDsOf lists the first grants under a person in one of the tables whose keys are a person and a grant.
 func GrantIDsOf(x *journal.Tx, letter byte, no string, limit int) []string {
-	ids := state.Keys(x.Txn, state.Key(letter, state.JoinKey(no)), "", limit)
+	ids := x.ListKeys(state.KeyOf(letter, no), limit)
 	for i := range ids {
 		ids[i] = ledger.LastPart(ids[i])
 	}
@@ -97,7 +96,7 @@ func followLifeEvents(x *journal.Tx, rec *ledger.IndexRecord, named *ledger.Pers
 	if x.Format < ledger.FormatWallet || rec.Entry.ID == "" {
 		return
 	}
-	if DepartureEvent(x, rec.Beneficiary) != "" && !rec.Entry.EffectiveStatus(date.Of(x.Now)).Final() {
+	if DepartureEvent(x, rec.Beneficiary) != "" && !rec.Entry.EffectiveStatus(x.Today()).Final() {
 		sendInsuranceEnd(x, x.Now, rec.Entry.ID)
 	}
 	if named == nil {

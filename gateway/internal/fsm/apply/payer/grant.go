@@ -51,7 +51,7 @@ func MakeGrant(x *journal.Tx, now time.Time, c *ledger.MakeGrant) state.Outcome 
 	addGrant(x, rec)
 	x.RememberRequest(now, c.Request, ledger.RequestResultGrant, g.ID)
 	startGrant(x, rec, &c.Beneficiary)
-	return state.Outcome{ID: g.ID}
+	return state.Accept(g.ID)
 }
 
 // gatherGrantFacts collects what the checks of a new grant need to know.
@@ -76,7 +76,7 @@ func gatherGrantFacts(x *journal.Tx, c *ledger.MakeGrant, rules *policy.Rules) g
 		PayerRegion: string(x.Self), BeneficiaryRegion: c.Beneficiary.Region,
 		PayerStanding: payer, BeneficiaryStanding: beneficiary, Rules: rules,
 		CommitmentDigest: hex.EncodeToString(digest[:]), PairOpen: x.PairForGrant(x.Now, home, c.Terms),
-		Duplicate: HasBlockingGrant(x, state.JoinKey(payerNo, beneficiaryNo), date.Of(x.Now)), At: x.Now,
+		Duplicate: HasBlockingGrant(x, state.JoinKey(payerNo, beneficiaryNo), x.Today()), At: x.Now,
 		BothConsents: rules.Consent.Both(policy.ScopeOf(string(x.Self), c.Beneficiary.Region)),
 	}
 }
@@ -94,9 +94,9 @@ func addGrant(x *journal.Tx, g *ledger.GrantRecord) {
 	payer, beneficiary := string(g.Payer), string(g.Beneficiary)
 	keepGrant(x, x.Now, g)
 	x.Pairs.Put(state.JoinKey(payer, beneficiary), &ledger.PairRecord{GrantID: g.ID})
-	x.Set(state.Key(state.KeyByPayer, state.JoinKey(payer, g.ID)), nil)
-	x.Set(state.Key(state.KeyByBeneficiary, state.JoinKey(beneficiary, g.ID)), nil)
-	x.Set(state.Key(state.KeyByHome, state.JoinKey(g.BeneficiaryRegion, g.ID)), nil)
+	x.Set(state.KeyOf(state.KeyByPayer, payer, g.ID), nil)
+	x.Set(state.KeyOf(state.KeyByBeneficiary, beneficiary, g.ID), nil)
+	x.Set(state.KeyOf(state.KeyByHome, g.BeneficiaryRegion, g.ID), nil)
 }
 
 // startGrant sends a new grant to the beneficiary's home, and lets it continue a grant that a restore has lost.
@@ -143,7 +143,7 @@ func sendGrantNotice(x *journal.Tx, g *ledger.GrantRecord, who *ledger.Person) {
 	if g.Origin != nil && g.Origin.Rank > 0 {
 		n.Created = grant.RankTime(g.Origin.Rank).UnixMicro()
 	}
-	if rules, err := x.Rules.At(date.Of(x.Now)); err == nil {
+	if rules, err := x.Rules.At(x.Today()); err == nil {
 		n.Hotline = rules.Hotline
 	}
 	if g.Terms.ValidUntil != 0 {
@@ -197,7 +197,7 @@ func TransitionGrant(
 		x.PublishGrant(g)
 		sendGrantNotice(x, g, nil)
 	}
-	return state.Outcome{ID: id}
+	return state.Accept(id)
 }
 
 // ChangeGrant applies the payer's change to a grant.
@@ -333,7 +333,7 @@ func SetOrder(x *journal.Tx, now time.Time, c *ledger.SetOrder) state.Outcome {
 		named = c.Facts.Known
 	}
 	if !named {
-		return state.Outcome{Code: code.IdentityMismatch, Field: "/beneficiary"}
+		return state.RefuseField(code.IdentityMismatch, "/beneficiary")
 	}
 	var own []grant.Entry
 	ids := slices.Clone(c.Grants)
@@ -353,7 +353,7 @@ func SetOrder(x *journal.Tx, now time.Time, c *ledger.SetOrder) state.Outcome {
 		x.Set(key, record.Encode(&ledger.OrderRecord{Grants: ids}))
 	}
 	x.RememberRequest(now, c.Request, ledger.RequestResultOrder, no)
-	return state.Outcome{ID: no}
+	return state.Accept(no)
 }
 
 // checkBinding needs no format check, because rules with these keys cannot be set before FormatWallet.
@@ -374,7 +374,7 @@ func checkBinding(x *journal.Tx, g *grant.Grant, implausibleAges bool, rules *po
 // of the payer's grants, because the oldest may still be in force.
 func boundRelations(x *journal.Tx, payer string, day date.Date) []policy.Relation {
 	var relations []policy.Relation
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyByPayer, state.JoinKey(payer)), "", math.MaxInt) {
+	for _, key := range x.ListKeys(state.KeyOf(state.KeyByPayer, payer), math.MaxInt) {
 		if g := x.Grants.Get(state.SplitKey([]byte(key))[1]); g != nil && g.Blocks(day) {
 			relations = append(relations, g.Terms.Relation)
 		}

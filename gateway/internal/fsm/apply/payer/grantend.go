@@ -66,7 +66,7 @@ func SetStanding(x *journal.Tx, now time.Time, c *ledger.SetStanding) state.Outc
 		mark.Status = account.Status
 		x.Store(state.KeyLife, ledger.PartDeparture+no, mark)
 	}
-	return state.Outcome{ID: no}
+	return state.Accept(no)
 }
 
 // RenounceGrant ends a grant for the beneficiary, and sends that to the payer's home. From this entry on no look-up
@@ -100,7 +100,7 @@ func decideForBeneficiary(
 	KeepIndexRecord(x, rec)
 	x.RememberRequest(now, r, ledger.RequestResultGrant, grantID)
 	x.SendTo(federation.Region(rec.PayerRegion), message, nil, nil)
-	return state.Outcome{ID: grantID}
+	return state.Accept(grantID)
 }
 
 // EndInsurance sends the payers' homes that a beneficiary's insurance here has ended.
@@ -110,7 +110,7 @@ func EndInsurance(x *journal.Tx, now time.Time, c *ledger.EndInsurance) state.Ou
 	}
 	var list []string
 	day := date.Of(now)
-	err := state.Each(x, state.Key(state.KeyIndex, state.JoinKey(c.Person)), func(rec *ledger.IndexRecord) bool {
+	err := state.Each(x, state.KeyOf(state.KeyIndex, c.Person), func(rec *ledger.IndexRecord) bool {
 		if rec.NeedsEndNotice(now, day) {
 			list = append(list, rec.Entry.ID)
 		}

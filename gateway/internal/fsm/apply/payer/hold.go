@@ -326,5 +326,5 @@ func ForceRelease(x *journal.Tx, now time.Time, c *ledger.ForceRelease) state.Ou
 		return state.Refuse(rejection)
 	}
 	RunHoldActions(x, now, h, actions)
-	return state.Outcome{ID: h.ID}
+	return state.Accept(h.ID)
 }

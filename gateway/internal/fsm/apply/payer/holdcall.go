@@ -22,7 +22,7 @@ import (
 // makes the call if this one does not.
 func keepCall(x *journal.Tx, key string, pending bool) {
 	if !pending {
-		x.Delete(state.Key(state.KeyCall, key))
+		x.Remove(state.KeyCall, key)
 		return
 	}
 	x.Set(state.Key(state.KeyCall, key), nil)

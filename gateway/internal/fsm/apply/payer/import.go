@@ -30,9 +30,9 @@ func ApproveImport(x *journal.Tx, now time.Time, c *ledger.ApproveImport) state.
 	if !x.BothHaveRight(c.By, c.Second, operator.Operate) {
 		return state.Refuse(code.Forbidden)
 	}
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyImport, ledger.PartImport), "", ledger.PageMax) {
+	for _, key := range x.ListKeys(state.Key(state.KeyImport, ledger.PartImport), ledger.PageMax) {
 		if !state.Load[ledger.ImportRecord](x.State, state.KeyImport, key).IsValid(now) {
-			x.Delete(state.Key(state.KeyImport, key))
+			x.Remove(state.KeyImport, key)
 			forgetPending(x, key[len(ledger.PartImport):])
 		}
 	}
@@ -42,14 +42,14 @@ func ApproveImport(x *journal.Tx, now time.Time, c *ledger.ApproveImport) state.
 		x.WriteAudit(now, access.AuditLine("list_approved", c.By, c.List.Digest, auditlog.ResultDone,
 			access.Attr("kind", c.List.Kind), access.Attr("rows", strconv.Itoa(sum.Rows)),
 			access.Attr("balance", sum.Balance.String()), access.Attr("second", c.Second)))
-		return state.Outcome{ID: c.ID}
+		return state.Accept(c.ID)
 	}
 	if c.Correction != nil {
 		beginCorrection(x, c)
 	}
 	x.WriteAudit(now, access.AuditLine("grant_import_approved", c.By, c.ID, auditlog.ResultDone,
 		append(describeTotals(&sum), access.Attr("second", c.Second), access.Attr("platform", c.Platform))...))
-	return state.Outcome{ID: c.ID}
+	return state.Accept(c.ID)
 }
 
 func describeTotals(t *ledger.ImportTotals) []auditlog.Attr {
@@ -121,7 +121,7 @@ func importRow(x *journal.Tx, row *ledger.ImportRow, run *importRun) state.Part 
 	key := ledger.PartImportedRow + row.Grant.Request.ID
 	earlier := state.Load[ledger.ImportedRow](x.State, state.KeyImport, key)
 	if earlier != nil && (earlier.GrantID != "" || earlier.Values == row.Values || earlier.Revision > 0 ||
-		!row.IsOver(date.Of(x.Now))) {
+		!row.IsOver(x.Today())) {
 		return state.Part{Replay: true}
 	}
 	g, err := checkImport(x, row, rules)
@@ -155,7 +155,7 @@ func importRow(x *journal.Tx, row *ledger.ImportRow, run *importRun) state.Part 
 		keepValues(mark, row, rules)
 	}
 	x.Store(state.KeyImport, key, mark)
-	x.Delete(state.Key(state.KeyImport, ledger.PartCountedRow+row.Grant.Request.ID))
+	x.Remove(state.KeyImport, ledger.PartCountedRow+row.Grant.Request.ID)
 	return findQuotaExcess(x, row, 0, run).report()
 }
 
@@ -175,7 +175,7 @@ func keepValues(mark *ledger.ImportedRow, row *ledger.ImportRow, rules *policy.R
 // because what they did here is newer than the old system's data. A row that is partial or over gives no grant.
 func checkImport(x *journal.Tx, row *ledger.ImportRow, rules *policy.Rules) (*grant.Grant, error) {
 	c := &row.Grant
-	if row.IsPartial || row.IsOver(date.Of(x.Now)) {
+	if row.IsPartial || row.IsOver(x.Today()) {
 		return nil, checkFormerPeople(x, row)
 	}
 	if x.History.IsUnsettled(federation.Region(c.Beneficiary.Region)) { // it may yet show that the grant was revoked

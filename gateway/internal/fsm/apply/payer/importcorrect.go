@@ -10,7 +10,6 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
@@ -90,7 +89,7 @@ func correctRow(x *journal.Tx, in *ledger.RowCorrection, run *importRun) state.P
 
 // checkCorrection finds the people of a correction, and checks that all of it can be applied.
 func checkCorrection(x *journal.Tx, c *correction) error {
-	g, row, today := c.grant, &c.New.Grant, date.Of(x.Now)
+	g, row, today := c.grant, &c.New.Grant, x.Today()
 	c.payer = x.CurrentPerson(x.PersonNumber(&row.Payer))
 	isKnown := x.PersonStanding(&row.Payer, row.PayerFacts).Known
 	switch {
@@ -199,7 +198,7 @@ func correctGrant(x *journal.Tx, c *correction) {
 		return
 	}
 	TransitionGrant(x, x.Now, ledger.Request{}, g.ID, func(next grant.Grant) (grant.Grant, error) {
-		if !c.continues && next.Blocks(date.Of(x.Now)) {
+		if !c.continues && next.Blocks(x.Today()) {
 			return next.Revoke(x.Now)
 		}
 		next.Terms = c.mergeLimits()

@@ -65,7 +65,7 @@ func (c *correction) addedToQuota() money.Amount {
 
 // findGrantExcess is called before a correction is applied. It checks this year and this month.
 func findGrantExcess(x *journal.Tx, c *correction) excess {
-	g, today := c.grant, date.Of(x.Now)
+	g, today := c.grant, x.Today()
 	over := excess{}.with("paid_year", sumPaidTwice(x, c))
 	if g == nil {
 		return over

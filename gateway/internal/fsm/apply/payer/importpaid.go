@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/apply/journal"
@@ -23,7 +22,7 @@ func checkFormerPeople(x *journal.Tx, row *ledger.ImportRow) error {
 	case row.IsPartial:
 	case row.QuotaUsed > 0 && !x.PersonStanding(&c.Payer, c.PayerFacts).Known:
 		return code.Refuse(code.IdentityMismatch, "/payer")
-	case row.HasRecentPremium(date.Of(x.Now)) && !c.Standing.Known:
+	case row.HasRecentPremium(x.Today()) && !c.Standing.Known:
 		return code.Refuse(code.IdentityMismatch, "/beneficiary")
 	}
 	return nil
@@ -156,7 +155,7 @@ func findOrAddYear(list *[]ledger.YearAmount, year int) *ledger.YearAmount {
 // repeatsImportedPair reports whether a binding that is in force has been imported before, under another reference.
 func repeatsImportedPair(x *journal.Tx, row *ledger.ImportRow) bool {
 	c := &row.Grant
-	if row.IsOver(date.Of(x.Now)) || len(c.Beneficiary.Sealed) == 0 {
+	if row.IsOver(x.Today()) || len(c.Beneficiary.Sealed) == 0 {
 		return false
 	}
 	pair := x.Pairs.Get(state.JoinKey(x.PersonNumber(&c.Payer), x.PersonNumber(&c.Beneficiary)))
@@ -171,10 +170,10 @@ func repeatsImportedPair(x *journal.Tx, row *ledger.ImportRow) bool {
 // not imported yet replaces the years that it has stated before.
 func keepPaidYears(x *journal.Tx, row *ledger.ImportRow, isImported bool) {
 	if x.Format >= ledger.FormatCorrections && !isImported && len(row.Grant.Beneficiary.Sealed) > 0 &&
-		(row.Grant.Standing.Known || !row.HasRecentPremium(date.Of(x.Now))) {
+		(row.Grant.Standing.Known || !row.HasRecentPremium(x.Today())) {
 		lowerPaidYears(x, x.PersonNumber(&row.Grant.Beneficiary), row, nil)
 	}
-	if !row.Grant.Standing.Known || !row.HasRecentPremium(date.Of(x.Now)) {
+	if !row.Grant.Standing.Known || !row.HasRecentPremium(x.Today()) {
 		return
 	}
 	no := x.FindOrAddPerson(&row.Grant.Beneficiary)
@@ -188,7 +187,7 @@ func paidRowsKey(no string, p policy.Purpose) string {
 
 // listPaidRows returns the keys of the rows that have stated a paid year for a person.
 func listPaidRows(x *journal.Tx, no string, p policy.Purpose) []string {
-	return state.Keys(x.Txn, state.Key(state.KeyImport, paidRowsKey(no, p)), "", math.MaxInt)
+	return x.ListKeys(state.Key(state.KeyImport, paidRowsKey(no, p)), math.MaxInt)
 }
 
 func loadPaidYear(x *journal.Tx, key string) *ledger.PaidYear {
@@ -214,7 +213,7 @@ func lowerPaidYears(x *journal.Tx, no string, row *ledger.ImportRow, old *ledger
 		if stated <= year {
 			continue
 		}
-		x.Delete(state.Key(state.KeyImport, key))
+		x.Remove(state.KeyImport, key)
 		if stated < LastPaidBeforeImport(x, no, p) {
 			continue
 		}
@@ -228,7 +227,7 @@ func lowerPaidYears(x *journal.Tx, no string, row *ledger.ImportRow, old *ledger
 }
 
 func visitGrantsTo(x *journal.Tx, beneficiary string, visit func(*ledger.GrantRecord)) {
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyByBeneficiary, state.JoinKey(beneficiary)), "", math.MaxInt) {
+	for _, key := range x.ListKeys(state.KeyOf(state.KeyByBeneficiary, beneficiary), math.MaxInt) {
 		if g := x.Grants.Get(ledger.LastPart(key)); g != nil {
 			visit(g)
 		}

@@ -63,7 +63,7 @@ func (w *walletReplay) draw(i int) money.Amount {
 func listHolds(x *journal.Tx, g *ledger.GrantRecord) []*ledger.HoldRecord {
 	var holds []*ledger.HoldRecord
 	payer, seen := state.JoinKey(string(g.Payer)), map[string]bool{}
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyStatement, payer), "", math.MaxInt) {
+	for _, key := range x.ListKeys(state.Key(state.KeyStatement, payer), math.MaxInt) {
 		ref, _ := ledger.ParseMovementKey(key[len(payer):])
 		if h := x.Holds.Get(ref.HoldID); h != nil && h.GrantID == g.ID && h.Counted > 0 && !seen[h.ID] {
 			holds, seen[h.ID] = append(holds, h), true

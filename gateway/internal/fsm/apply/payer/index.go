@@ -74,7 +74,7 @@ func HandleIndexWanted(x *journal.Tx, peer federation.Region, m *wirepb.IndexWan
 // sendGrantPage sends the notices of a page. It returns where the next page begins ("" at the end) and how many notices
 // there were.
 func sendGrantPage(x *journal.Tx, home federation.Region, after string) (string, uint32) {
-	prefix := state.Key(state.KeyByHome, state.JoinKey(string(home)))
+	prefix := state.KeyOf(state.KeyByHome, string(home))
 	next, n := "", uint32(0)
 	for i, key := range state.Keys(x.Txn, prefix, state.JoinKey(string(home), after), ledger.PageMax+1) {
 		if i == ledger.PageMax {

@@ -41,7 +41,7 @@ func isInheritable(r *ledger.ReturnRecord) bool {
 // inheritRefund takes a new refund, or responds that it waits. The sender's directory may be newer than this region's.
 func inheritRefund(x *journal.Tx, now time.Time, r *ledger.ReturnRecord) {
 	home := federation.Region(r.Home)
-	open := state.Keys(x.Txn, state.Key(state.KeyClearing, ledger.PartUnsettled+"h-"+r.Origin+"-"), "", inheritedMax)
+	open := x.ListKeys(state.Key(state.KeyClearing, ledger.PartUnsettled+"h-"+r.Origin+"-"), inheritedMax)
 	if x.HasLeft(home) && x.Successor(home) == x.Self && len(open) < inheritedMax {
 		keepInherited(x, now, r)
 	}

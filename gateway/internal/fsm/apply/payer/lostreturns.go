@@ -35,7 +35,7 @@ func postponedKey(h *ledger.HoldRecord) string {
 
 // FindFirstPostponed returns the key of an account's oldest postponed hold, or "".
 func FindFirstPostponed(x *journal.Tx, account string) string {
-	return cmp.Or(state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartPostponed+state.JoinKey(account)), "", 1)...)
+	return cmp.Or(x.ListKeys(state.Key(state.KeyRecovery, ledger.PartPostponed+state.JoinKey(account)), 1)...)
 }
 
 // postponeBehindEarlier makes a hold wait if an earlier one of its account does. It may have spent that one's refund.
@@ -50,9 +50,9 @@ func postponeBehindEarlier(x *journal.Tx, h *ledger.HoldRecord) bool {
 
 // BookPostponedHolds retries the postponed holds of each account, oldest first.
 func BookPostponedHolds(x *journal.Tx) {
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartPostponed), "", math.MaxInt) {
+	for _, key := range x.ListKeys(state.Key(state.KeyRecovery, ledger.PartPostponed), math.MaxInt) {
 		id, _ := x.Get(state.Key(state.KeyRecovery, key))
-		x.Delete(state.Key(state.KeyRecovery, key))
+		x.Remove(state.KeyRecovery, key)
 		if h := x.Holds.Get(string(id)); h != nil && h.IsUnattributed() {
 			AttributeAndStore(x, h, h.GrantID)
 			x.DeliverLocal(x.Now) // The queue stays short.

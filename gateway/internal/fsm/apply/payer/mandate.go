@@ -26,7 +26,7 @@ func MakeMandate(x *journal.Tx, now time.Time, c *ledger.MakeMandate) state.Outc
 		return out
 	}
 	if !c.Purpose.Premium() {
-		return state.Outcome{Code: code.InvalidRequest, Field: "/purpose"}
+		return state.RefuseField(code.InvalidRequest, "/purpose")
 	}
 	g := x.Grants.Get(c.GrantID)
 	switch {
@@ -37,7 +37,7 @@ func MakeMandate(x *journal.Tx, now time.Time, c *ledger.MakeMandate) state.Outc
 	}
 	rules, err := x.Rules.At(date.Of(now))
 	if err != nil || !rules.OpensPurpose(policy.ScopeOf(g.PayerRegion, g.BeneficiaryRegion), c.Purpose) {
-		return state.Outcome{Code: code.PurposeNotOpen, Field: "/purpose"}
+		return state.RefuseField(code.PurposeNotOpen, "/purpose")
 	}
 	rec := x.Mandates.Get(ledger.GrantMandatesKey(g.ID))
 	if rec == nil {
@@ -63,7 +63,7 @@ func MakeMandate(x *journal.Tx, now time.Time, c *ledger.MakeMandate) state.Outc
 	SendMandateNotice(x, g, rec, &rec.List[len(rec.List)-1])
 	x.Mandates.Put(ledger.GrantMandatesKey(g.ID), rec)
 	x.RememberRequest(now, c.Request, ledger.RequestResultMandate, m.ID)
-	return state.Outcome{ID: m.ID}
+	return state.Accept(m.ID)
 }
 
 // forgetMandates deletes the oldest ended mandates beyond mandatesMax. There are never more active ones than purposes.
@@ -121,14 +121,14 @@ func EndMandates(x *journal.Tx, now time.Time, c *ledger.EndMandates) state.Outc
 		}
 		switch {
 		case i < 0:
-			return state.Outcome{Code: code.NotFound, Field: "/mandate_id"}
+			return state.RefuseField(code.NotFound, "/mandate_id")
 		case rec.List[i].Status != ledger.MandateActive:
 			return state.Refuse(code.WrongState)
 		}
 	}
 	EndMandatesOf(x, now, g, c.MandateID)
 	x.RememberRequest(now, c.Request, ledger.RequestResultMandates, g.ID)
-	return state.Outcome{ID: g.ID}
+	return state.Accept(g.ID)
 }
 
 // EndMandatesOf ends one mandate of a grant, or all when no id is given, as at the end of the grant.
@@ -199,7 +199,7 @@ func HandleMandateResult(x *journal.Tx, now time.Time, peer federation.Region, m
 // ids.
 func FindMandateNotices(x *journal.Tx, p policy.Purpose, no string) []*ledger.MandateNoticeRecord {
 	var out []*ledger.MandateNoticeRecord
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyMandateNotice, state.JoinKey(string(p), no)), "",
+	for _, key := range x.ListKeys(state.KeyOf(state.KeyMandateNotice, string(p), no),
 		ledger.GrantsMax) {
 		if d := x.MandateNotices.Get(key); d != nil {
 			out = append(out, d)

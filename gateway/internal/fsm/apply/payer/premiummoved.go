@@ -105,7 +105,7 @@ func admitPremiumHold(x *journal.Tx, h *ledger.HoldRecord, g *ledger.GrantRecord
 		x.Format >= ledger.FormatTakeover && year <= LastPaidBeforeImport(x, string(g.Beneficiary), h.Purpose) {
 		return false
 	}
-	for _, key := range state.Keys(x.Txn, ledger.RegisterKey(ledger.KeyPremiumHold, premium), "", ledger.PageMax) {
+	for _, key := range x.ListKeys(ledger.RegisterKey(ledger.KeyPremiumHold, premium), ledger.PageMax) {
 		row := state.Key(state.KeyPremium, key)
 		home, _ := x.Get(row)
 		switch earlier := x.Holds.Get(ledger.LastPart(key)); {
@@ -138,7 +138,7 @@ func hasMandatePaidElsewhere(x *journal.Tx, g *ledger.GrantRecord, p policy.Purp
 // hasPaidFor reports whether an account of this region has given a payment money that was not refunded.
 func hasPaidFor(x *journal.Tx, paymentID string) bool {
 	holds := state.Key(state.KeyHold, "h-"+strings.TrimPrefix(paymentID, "p-")+"-")
-	return slices.ContainsFunc(state.Keys(x.Txn, holds, "", ledger.HoldsOfMax), func(id string) bool {
+	return slices.ContainsFunc(x.ListKeys(holds, ledger.HoldsOfMax), func(id string) bool {
 		h := x.Holds.Get(id)
 		return h != nil && h.UsedAmount() > 0
 	})
@@ -151,7 +151,7 @@ func IsPremiumTaken(x *journal.Tx, premium string) bool {
 
 // AcceptYear returns an insured year, or 0 if it is invalid or the data format has no place for it.
 func AcceptYear(x *journal.Tx, year int) int {
-	if x.Format < ledger.FormatWallet || !ledger.IsInsuredYear(year, date.Of(x.Now)) {
+	if x.Format < ledger.FormatWallet || !ledger.IsInsuredYear(year, x.Today()) {
 		return 0
 	}
 	return year

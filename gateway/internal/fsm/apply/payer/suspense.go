@@ -67,7 +67,7 @@ func SettleSuspense(x *journal.Tx, now time.Time, i *ledger.Irregular, c *ledger
 			"告警 recovery_incomplete 表明该款项已退回账户，请以 returned 了结。")
 	}
 	endSuspense(x, now, i, ledger.EndPaid, c.Reference)
-	return state.Outcome{ID: i.ID}
+	return state.Accept(i.ID)
 }
 
 func endSuspense(x *journal.Tx, now time.Time, i *ledger.Irregular, end, reference string) {

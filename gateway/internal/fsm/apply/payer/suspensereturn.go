@@ -50,7 +50,7 @@ func returnSuspense(x *journal.Tx, i *ledger.Irregular, reference string) state.
 		return journal.RefuseState("This region cannot credit the account that has paid. Pay the item out instead.",
 			"本统筹区无法向原付款账户入账，请改为清退该款项。")
 	}
-	return state.Outcome{ID: i.ID}
+	return state.Accept(i.ID)
 }
 
 // keepSuspenseReturn stores an attempt. Unless retryAt is zero, the leader calls the core system.

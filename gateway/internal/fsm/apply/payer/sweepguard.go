@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -110,7 +109,7 @@ func noteMissing(
 // ForgetMissing forgets that the core system did not know some persons, or reported them as uninsured.
 func ForgetMissing(x *journal.Tx, _ time.Time, c *ledger.ForgetMissing) state.Outcome {
 	for _, no := range c.Persons[:min(len(c.Persons), ledger.PageMax)] {
-		x.Delete(state.Key(state.KeySweep, ledger.MissingPart(c.Side)+no))
+		x.Remove(state.KeySweep, ledger.MissingPart(c.Side)+no)
 	}
 	return state.Outcome{}
 }
@@ -118,11 +117,11 @@ func ForgetMissing(x *journal.Tx, _ time.Time, c *ledger.ForgetMissing) state.Ou
 // MarkFound deletes a person's MissingPerson records, if there are any.
 func MarkFound(x *journal.Tx, no string) {
 	if x.Format >= ledger.FormatRoutine {
-		x.Delete(state.Key(state.KeySweep, ledger.PartMissing+no))
+		x.Remove(state.KeySweep, ledger.PartMissing+no)
 	}
 	if x.Format >= ledger.FormatCorrections {
-		x.Delete(state.Key(state.KeySweep, ledger.MissingPart(ledger.SweepPayers)+no))
-		x.Delete(state.Key(state.KeySweep, ledger.MissingPart(ledger.SweepBeneficiaries)+no))
+		x.Remove(state.KeySweep, ledger.MissingPart(ledger.SweepPayers)+no)
+		x.Remove(state.KeySweep, ledger.MissingPart(ledger.SweepBeneficiaries)+no)
 	}
 }
 
@@ -183,7 +182,7 @@ func admitEnds(x *journal.Tx, person string, grants int) bool {
 		return false
 	}
 	s := state.Load[ledger.SweepRecord](x.State, state.KeySweep, ledger.PartPaymentEnds)
-	if today := date.Of(x.Now); s == nil || s.Day != today {
+	if today := x.Today(); s == nil || s.Day != today {
 		s = &ledger.SweepRecord{Day: today}
 	}
 	if s.Ended >= ledger.UsualEndsMin {

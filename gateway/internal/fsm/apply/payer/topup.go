@@ -58,7 +58,7 @@ func MakeTopUp(x *journal.Tx, now time.Time, c *ledger.MakeTopUp) state.Outcome 
 	addTopUp(x, g, t)
 	x.RememberRequest(now, c.Request, ledger.RequestResultTopUp, t.ID)
 	x.Grants.Put(g.ID, g)
-	return state.Outcome{ID: t.ID}
+	return state.Accept(t.ID)
 }
 
 func addTopUp(x *journal.Tx, g *ledger.GrantRecord, t *ledger.TopUp) {
@@ -122,7 +122,7 @@ func checkTopUpRules(x *journal.Tx, payer string, amount money.Amount, most poli
 		return nil
 	}
 	made := state.Load[ledger.TopUpDay](x.State, state.KeyTopUp, TopUpDayKey(payer))
-	if made != nil && made.Day == date.Of(x.Now) && made.Count >= most.PerDayMax {
+	if made != nil && made.Day == x.Today() && made.Count >= most.PerDayMax {
 		return code.RefuseWith(code.TopUpLimit, "",
 			fmt.Sprintf("The payer has reached this region's limit of top-ups for one day (%d). Try again tomorrow.",
 				most.PerDayMax),

@@ -47,7 +47,7 @@ func TrackDoubt(x *journal.Tx, h *ledger.HoldRecord, addClue func(*ledger.HoldDo
 			x.Set(key, nil)
 		}
 	} else {
-		x.Delete(state.Key(state.KeyRecovery, ledger.PartDoubt+h.ID))
+		x.Remove(state.KeyRecovery, ledger.PartDoubt+h.ID)
 	}
 	if now := d.Counted; now != before {
 		addToDoubts(x, ledger.DoubtSum{
@@ -174,7 +174,7 @@ func ReportPostedDebt(x *journal.Tx, h *ledger.HoldRecord, amount money.Amount) 
 	if a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, key); a != nil && a.IsOpen() {
 		amount += a.Amount
 	} else {
-		x.Delete(state.Key(state.KeyAlarm, key)) // so that it opens with any amount
+		x.Remove(state.KeyAlarm, key) // so that it opens with any amount
 	}
 	x.RaiseMoneyAlarm(ledger.AlarmRecoveryIncomplete, h.ID, federation.Region(h.Origin), amount)
 }

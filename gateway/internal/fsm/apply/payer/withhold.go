@@ -54,11 +54,11 @@ func AdjustWallets(x *journal.Tx) {
 			Withhold(x, g, d)
 		}
 		if over {
-			x.Delete(state.Key(state.KeyRecovery, ledger.WalletDoubtKey(d.Cover.GrantID)))
+			x.Remove(state.KeyRecovery, ledger.WalletDoubtKey(d.Cover.GrantID))
 		}
 	}
 	if over {
-		x.Delete(state.Key(state.KeyRecovery, ledger.PartDoubtTotal))
+		x.Remove(state.KeyRecovery, ledger.PartDoubtTotal)
 	}
 }
 

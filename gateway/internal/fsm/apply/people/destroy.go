@@ -45,7 +45,7 @@ func DestroyKey(x *journal.Tx, now time.Time, c *ledger.DestroyKey) state.Outcom
 	keepKeyDestruction(x, &ledger.KeyDestruction{
 		ID: c.ID, Use: c.Use, Operator: c.Operator, Second: c.Second, Reason: c.Reason, Ordered: now,
 	})
-	return state.Outcome{ID: c.ID}
+	return state.Accept(c.ID)
 }
 
 // ApplyDestructionReport records a node's report on the destruction of a key; the same one again changes nothing.
@@ -79,7 +79,7 @@ func ApplyDestructionReport(x *journal.Tx, now time.Time, c *ledger.DestructionR
 		access.Attr("second", d.Second))
 	line.Node = c.Node
 	x.WriteAudit(now, line)
-	return state.Outcome{ID: c.ID}
+	return state.Accept(c.ID)
 }
 
 func keepKeyDestruction(x *journal.Tx, d *ledger.KeyDestruction) {

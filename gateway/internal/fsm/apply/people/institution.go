@@ -32,7 +32,7 @@ func SetInstitutions(x *journal.Tx, _ time.Time, c *ledger.SetInstitutions) stat
 		}
 	}
 	for _, id := range c.Remove {
-		x.Delete(state.Key(state.KeyInstitution, ledger.PartInstitution+id))
+		x.Remove(state.KeyInstitution, ledger.PartInstitution+id)
 		indexTaxOffice(x, id, false)
 	}
 	for i := range c.Put {

@@ -52,7 +52,7 @@ func StartRotation(x *journal.Tx, now time.Time, c *ledger.StartRotation) state.
 		Stage: ledger.RotationPreparing, Started: now,
 	}
 	keepKeys(x, k)
-	return state.Outcome{ID: c.New}
+	return state.Accept(c.New)
 }
 
 // rotationInStage is the rotation that a command names, if it is in that stage.
@@ -156,7 +156,7 @@ func advanceRotation(x *journal.Tx, now time.Time, k *ledger.KeysRecord) {
 func hasOldTokens(x *journal.Tx, n uint64) bool {
 	letter, in := ledger.TokenIndexPrefix(n)
 	// Those that this very command has moved are still in the state, a page at most.
-	for _, key := range state.Keys(x.Txn, state.Key(letter, in), "", ledger.PageMax+1) {
+	for _, key := range x.ListKeys(state.Key(letter, in), ledger.PageMax+1) {
 		if token := []byte(key[len(in):]); len(token) == 32 && x.PersonOfToken(n, [32]byte(token)) != "" {
 			return true
 		}

@@ -91,7 +91,7 @@ func markDeparture(x *journal.Tx, now time.Time, no string, kind ledger.LifeKind
 }
 
 func liftDeparture(x *journal.Tx, now time.Time, no string, status int) {
-	x.Delete(state.Key(state.KeyLife, ledger.PartDeparture+no))
+	x.Remove(state.KeyLife, ledger.PartDeparture+no)
 	payer.SetBookStatus(x, now, no, status)
 }
 

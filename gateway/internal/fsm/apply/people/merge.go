@@ -7,7 +7,6 @@ import (
 	"bytes"
 	"math"
 
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
@@ -32,7 +31,7 @@ func mergePerson(x *journal.Tx, from, to string) {
 func raiseQuotaExceeded(x *journal.Tx, from, to string, f *ledger.Facts) {
 	year, grants := x.BenefitYear(x.Now), payer.GrantIDsOf(x, state.KeyByPayer, from, 1)
 	first, second := payer.AmountUsed(x, ledger.YearUseKey(to, year)), payer.AmountUsed(x, ledger.YearUseKey(from, year))
-	rules, err := x.Rules.At(date.Of(x.Now))
+	rules, err := x.Rules.At(x.Today())
 	if err != nil || f == nil || len(grants) == 0 {
 		return
 	}
@@ -43,7 +42,7 @@ func raiseQuotaExceeded(x *journal.Tx, from, to string, f *ledger.Facts) {
 }
 
 func mergePayer(x *journal.Tx, from, to string) {
-	old, next, day := state.JoinKey(from), state.JoinKey(to), date.Of(x.Now)
+	old, next, day := state.JoinKey(from), state.JoinKey(to), x.Today()
 	var g *ledger.GrantRecord
 	for _, key := range x.MoveRows(state.Key(state.KeyByPayer, old), state.Key(state.KeyByPayer, next)) {
 		if g = x.Grants.Get(ledger.LastPart(key)); g == nil {
@@ -66,7 +65,7 @@ func mergePayer(x *journal.Tx, from, to string) {
 	}
 	if made := state.Load[ledger.TopUpDay](x.State, state.KeyTopUp, payer.TopUpDayKey(from)); made != nil {
 		payer.CountTopUp(x, g, made.Day, made.Count)
-		x.Delete(state.Key(state.KeyTopUp, payer.TopUpDayKey(from)))
+		x.Remove(state.KeyTopUp, payer.TopUpDayKey(from))
 	}
 	x.MoveRows(state.Key(state.KeyFeed, ledger.PartWalletRow+old), state.Key(state.KeyFeed, ledger.PartWalletRow+next))
 	x.MoveRows(ledger.SuspectAccountKey(from), ledger.SuspectAccountKey(to))
@@ -80,8 +79,8 @@ func mergePayer(x *journal.Tx, from, to string) {
 // mergeHolds moves the holds, and what is used of the account's limits. A hold that counts is in the statement, or
 // waits for the core system.
 func mergeHolds(x *journal.Tx, from, to string) {
-	ids := state.Keys(x.Txn, []byte{state.KeyCall}, "", math.MaxInt)
-	statement := func(no string) []byte { return state.Key(state.KeyStatement, state.JoinKey(no)) }
+	ids := x.ListKeys([]byte{state.KeyCall}, math.MaxInt)
+	statement := func(no string) []byte { return state.KeyOf(state.KeyStatement, no) }
 	for _, key := range x.MoveRows(statement(from), statement(to)) {
 		ref, _ := ledger.ParseMovementKey(key)
 		ids = append(ids, ref.HoldID)
@@ -94,7 +93,7 @@ func mergeHolds(x *journal.Tx, from, to string) {
 	}
 	for _, kind := range []string{ledger.UseOpen, ledger.UseYear, ledger.UseVisit} {
 		prefix := state.JoinKey(kind, from)
-		for _, key := range state.Keys(x.Txn, state.Key(state.KeyLimitUse, prefix), "", math.MaxInt) {
+		for _, key := range x.ListKeys(state.Key(state.KeyLimitUse, prefix), math.MaxInt) {
 			payer.AddUse(x, state.JoinKey(kind, to)+key[len(prefix):], payer.AmountUsed(x, key))
 			x.Uses.Put(key, nil)
 		}
@@ -133,7 +132,7 @@ func mergeBeneficiary(x *journal.Tx, from, to string) {
 			x.MandateNotices.Put(ledger.MandateNoticeKey(p, to, d.GrantID), d)
 		}
 	}
-	x.Delete(state.Key(state.KeyOrder, from))
+	x.Remove(state.KeyOrder, from)
 }
 
 // copyPremiumHolds lets a payer's region recognize a paid premium under the beneficiary's new number.

@@ -30,7 +30,7 @@ func ConfirmName(x *journal.Tx, now time.Time, c *ledger.ConfirmName) state.Outc
 		x.WriteAudit(now, access.AuditLine(eventLife, ledger.ByGateway, no, auditlog.ResultDone,
 			access.Attr("kind", string(ledger.LifeNewName)), access.Attr("person", no)))
 	}
-	return state.Outcome{ID: no}
+	return state.Accept(no)
 }
 
 // storeForm stores another form of a known person's identity. It returns the person's number, or "" for nobody.

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/apply/journal"
@@ -105,11 +104,11 @@ func moveGrant(x *journal.Tx, g *ledger.GrantRecord, no string) {
 	if p := x.Pairs.Get(state.JoinKey(account, old)); p != nil && p.GrantID == g.ID {
 		x.Pairs.Put(state.JoinKey(account, old), nil)
 	}
-	if pair := state.JoinKey(account, no); !payer.HasBlockingGrant(x, pair, date.Of(x.Now)) {
+	if pair := state.JoinKey(account, no); !payer.HasBlockingGrant(x, pair, x.Today()) {
 		x.Pairs.Put(pair, &ledger.PairRecord{GrantID: g.ID})
 	}
-	x.Delete(state.Key(state.KeyByBeneficiary, state.JoinKey(old, g.ID)))
-	x.Set(state.Key(state.KeyByBeneficiary, state.JoinKey(no, g.ID)), nil)
+	x.Remove(state.KeyByBeneficiary, state.JoinKey(old, g.ID))
+	x.Set(state.KeyOf(state.KeyByBeneficiary, no, g.ID), nil)
 	x.TouchPerson(old)
 	copyPremiumHolds(x, old, no)
 	if x.Format >= ledger.FormatTakeover {

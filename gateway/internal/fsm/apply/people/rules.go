@@ -77,7 +77,7 @@ func SetRules(x *journal.Tx, now time.Time, c *ledger.SetRules) state.Outcome {
 	restartPremiumPasses(x, &rules, today)
 	x.Rules, x.InForceChanged = book, true
 	x.Set(key, data)
-	return state.Outcome{ID: day}
+	return state.Accept(day)
 }
 
 // restartPremiumPasses retries the premiums that new rules for today change, because the season may end tonight.
@@ -104,7 +104,7 @@ func refusePastRules(err error) state.Outcome {
 
 // keepReplacedRules stores a version that was in force in the history; false if the history is full.
 func keepReplacedRules(x *journal.Tx, now time.Time, day string, data []byte) bool {
-	if len(state.Keys(x.Txn, state.Key(state.KeyMeta, ledger.MetaReplaced), "", replacedRulesMax)) == replacedRulesMax {
+	if len(x.ListKeys(state.Key(state.KeyMeta, ledger.MetaReplaced), replacedRulesMax)) == replacedRulesMax {
 		return false
 	}
 	x.Set(state.Key(state.KeyMeta, ledger.MetaReplaced+day+"/"+strconv.FormatInt(now.UnixMicro(), 10)), slices.Clone(data))
@@ -123,7 +123,7 @@ func WithdrawRules(x *journal.Tx, now time.Time, c *ledger.WithdrawRules) state.
 		return state.Outcome{}
 	}
 	x.Rules, x.InForceChanged = book, true
-	x.Delete(state.Key(state.KeyMeta, ledger.MetaRules+c.From.String()))
+	x.Remove(state.KeyMeta, ledger.MetaRules+c.From.String())
 	return state.Outcome{ID: c.From.String()}
 }
 
@@ -160,13 +160,13 @@ func checkYearStart(x *journal.Tx, next policy.RuleBook, today date.Date) error 
 
 // hasHolds reports whether any money was ever held for a payment or a wallet. Old records of use are deleted.
 func hasHolds(x *journal.Tx) bool {
-	return !x.ArchivedBefore.IsZero() || x.HasKey(state.Key(state.KeyLimitUse, state.JoinKey(ledger.UseYear)))
+	return !x.ArchivedBefore.IsZero() || x.HasKey(state.KeyOf(state.KeyLimitUse, ledger.UseYear))
 }
 
 // checkSeasons rejects a version that introduces an early season. It is usually meant to extend the last season, but it
 // would take the next premium of every mandate. A region that has always collected that early may continue.
 func checkSeasons(x *journal.Tx, next *policy.Rules) error {
-	before, none := x.Rules.At(min(next.EffectiveFrom, date.Of(x.Now)))
+	before, none := x.Rules.At(min(next.EffectiveFrom, x.Today()))
 	if x.Format < ledger.FormatRoutine || none != nil {
 		return nil //nolint:nilerr // a region's first rules extend nothing
 	}

@@ -82,14 +82,14 @@ func detach(x *journal.Tx, h *ledger.HoldRecord) {
 	}
 	statement := state.JoinKey(h.Account)
 	for _, m := range h.Movements() {
-		x.Delete(state.Key(state.KeyStatement, statement+journal.MovementKey(m.At, h.ID, m.Kind, 0)))
+		x.Remove(state.KeyStatement, statement+journal.MovementKey(m.At, h.ID, m.Kind, 0))
 		h.Posted &^= 1 << m.Kind
 	}
 	returns, err := x.View().ReturnsOf(h.ID)
 	x.Fail(err)
 	for _, r := range returns {
 		_, n, _ := refund.OfID(r.RefundID)
-		x.Delete(state.Key(state.KeyStatement, statement+journal.MovementKey(r.Ended, h.ID, hold.MoveRefund, n)))
+		x.Remove(state.KeyStatement, statement+journal.MovementKey(r.Ended, h.ID, hold.MoveRefund, n))
 	}
 	if h.Captured > 0 {
 		h.Posted |= journal.NoticesOwed
@@ -161,7 +161,7 @@ func AttributeHold(x *journal.Tx, _ time.Time, named *ledger.AttributeHold) stat
 	if x.Format >= ledger.FormatRoutine {
 		x.Set(payer.UnprovenKey(h.ID), nil)
 	}
-	return state.Outcome{ID: h.ID}
+	return state.Accept(h.ID)
 }
 
 // refuseDebit explains why the Book has not debited a payer. Nobody may collect what the recovery can still debit.
@@ -196,7 +196,7 @@ func addMasks(x *journal.Tx, d *ledger.HoldDoubt, n *ledger.HoldNote) {
 	d.Masks = x.View().DigestMasks(&ledger.PersonRecord{MaskedNumber: n.Payer, MaskedName: n.PayerName},
 		ledger.PayerMasksBytes)
 	d.WalletHome = n.WalletHome
-	for _, key := range state.Keys(x.Txn, payer.FormerMasksKey(d.Masks), "", ledger.DoubtAccountsMax) {
+	for _, key := range x.ListKeys(payer.FormerMasksKey(d.Masks), ledger.DoubtAccountsMax) {
 		d.AddAccounts(x.CurrentPerson(ledger.LastPart(key[len(ledger.PartSuspect):])))
 	}
 }

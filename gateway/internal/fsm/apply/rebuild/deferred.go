@@ -56,7 +56,7 @@ func AddWaiting(x *journal.Tx, letter byte, id string, item ledger.WaitingItem) 
 	case n >= record.ListMax:
 		return false
 	case item.Refund != nil, item.Claim != nil:
-	case n >= waitingItemsMax, n == 0 && len(state.Keys(x.Txn, region, "", waitingMax)) == waitingMax:
+	case n >= waitingItemsMax, n == 0 && len(x.ListKeys(region, waitingMax)) == waitingMax:
 		return false
 	}
 	w.Items = append(w.Items, item)

@@ -103,8 +103,8 @@ func RaiseUnattributed(x *journal.Tx, _ time.Time, d state.Deadline) bool {
 // RegisterLostPremiums enters the recovered premiums of a grant in the register, when the index gets that grant back.
 func RegisterLostPremiums(x *journal.Tx, rec *ledger.IndexRecord) {
 	prefix := state.Key(state.KeyRecovery, ledger.PartPremium+state.JoinKey(rec.Entry.ID))
-	for _, key := range state.Keys(x.Txn, prefix, "", ledger.PageMax) {
-		x.Delete(state.Key(state.KeyRecovery, key))
+	for _, key := range x.ListKeys(prefix, ledger.PageMax) {
+		x.Remove(state.KeyRecovery, key)
 		if p := x.Payments.Get(state.SplitKey([]byte(key[len(ledger.PartPremium):]))[1]); p != nil &&
 			p.Beneficiary.Region == "" {
 			visit.NameBeneficiary(x, p, rec)

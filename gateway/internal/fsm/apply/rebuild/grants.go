@@ -167,7 +167,7 @@ func rebuildGrantEnd(x *journal.Tx, n *ledger.GrantEndNote) {
 
 // doubtRemadeWallets applies a peer's holds to the wallets that were created before that peer was read.
 func doubtRemadeWallets(x *journal.Tx) {
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartRemade), "", math.MaxInt) {
+	for _, key := range x.ListKeys(state.Key(state.KeyRecovery, ledger.PartRemade), math.MaxInt) {
 		id, _ := x.Get(state.Key(state.KeyRecovery, key))
 		payer.DoubtLaterWallet(x, x.Grants.Get(string(id)))
 	}

@@ -25,7 +25,7 @@ func NameHistory(x *journal.Tx, now time.Time, c *ledger.NameHistory) state.Outc
 		x.History.Epoch = uint64(max(now.UnixMicro(), 0))
 	}
 	visit.StoreHistory(x)
-	return state.Outcome{ID: c.ID}
+	return state.Accept(c.ID)
 }
 
 // MarkRestored records that the state comes from a backup, and from which time on entries may be lost.

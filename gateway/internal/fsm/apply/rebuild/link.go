@@ -78,8 +78,8 @@ func carryOver(x *journal.Tx, peer federation.Region, before, next *ledger.LinkR
 		next.DifferenceCount = before.DifferenceCount
 		return
 	}
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyDifference, state.JoinKey(string(peer))), "", math.MaxInt) {
-		x.Delete(state.Key(state.KeyDifference, key))
+	for _, key := range x.ListKeys(state.KeyOf(state.KeyDifference, string(peer)), math.MaxInt) {
+		x.Remove(state.KeyDifference, key)
 	}
 }
 
@@ -120,7 +120,7 @@ func KeepDifferences(x *journal.Tx, now time.Time, c *ledger.ReportDifferences) 
 }
 
 func keepDifference(x *journal.Tx, peer federation.Region, r *ledger.LinkRecovery, d *ledger.Difference) {
-	key := state.Key(state.KeyDifference, state.JoinKey(string(peer), d.Kind, d.ID))
+	key := state.KeyOf(state.KeyDifference, string(peer), d.Kind, d.ID)
 	_, twice := x.Get(key)
 	if !twice {
 		r.DifferenceCount++

@@ -86,10 +86,10 @@ func reportLostDays(x *journal.Tx, now time.Time) {
 
 // resetSources notes where each link stood. A source that an earlier recovery has not finished keeps its older place.
 func resetSources(x *journal.Tx, peers []federation.Region) {
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartSource), "", math.MaxInt) {
+	for _, key := range x.ListKeys(state.Key(state.KeyRecovery, ledger.PartSource), math.MaxInt) {
 		if r := federation.Region(key[len(ledger.PartSource):]); !slices.Contains(x.History.Unsettled, r) ||
 			!slices.Contains(peers, r) {
-			x.Delete(state.Key(state.KeyRecovery, key))
+			x.Remove(state.KeyRecovery, key)
 		}
 	}
 	storeSource(x, &ledger.Source{Region: x.Self})
@@ -213,8 +213,8 @@ func endDelayedGrants(x *journal.Tx, now time.Time) {
 	if x.Format < ledger.FormatRoutine || payer.AwaitsLostEvents(x) {
 		return
 	}
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartDelayedEnd), "", math.MaxInt) {
-		x.Delete(state.Key(state.KeyRecovery, key))
+	for _, key := range x.ListKeys(state.Key(state.KeyRecovery, ledger.PartDelayedEnd), math.MaxInt) {
+		x.Remove(state.KeyRecovery, key)
 		if no := key[len(ledger.PartDelayedEnd):]; payer.DepartureEvent(x, no) != "" {
 			payer.EndGrantsOfDeparted(x, now, no)
 			x.DeliverLocal(now) // the queue stays short

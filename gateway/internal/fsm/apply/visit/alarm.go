@@ -25,7 +25,7 @@ func raiseReportedAlarm(x *journal.Tx, what, paymentID string) {
 	if _, known := x.Get(state.Key(state.KeyAlarm, ledger.AlarmKey(what, paymentID))); known {
 		return
 	}
-	if len(state.Keys(x.Txn, payer.ReportedAlarmKey(string(peer), what), "", reportedAlarmsMax)) < reportedAlarmsMax {
+	if len(x.ListKeys(payer.ReportedAlarmKey(string(peer), what), reportedAlarmsMax)) < reportedAlarmsMax {
 		x.Set(payer.ReportedAlarmKey(string(peer), what, paymentID), nil)
 		x.OpenAlarm(&ledger.AlarmRecord{What: what, ID: paymentID, Peer: peer})
 	} else {

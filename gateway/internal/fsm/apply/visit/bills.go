@@ -46,9 +46,9 @@ func KeepBill(x *journal.Tx, institution, bill string, b *ledger.BillRecord) {
 // key of the origin names the visit.
 func indexPayment(x *journal.Tx, p *ledger.PaymentRecord, created time.Time) {
 	entry := ledger.IDWithTime(created, p.ID)
-	x.Set(state.Key(state.KeyByVisit, state.JoinKey(p.VisitID, entry)), nil)
+	x.Set(state.KeyOf(state.KeyByVisit, p.VisitID, entry), nil)
 	if x.Format < ledger.FormatHistory || !NameInBill(x, p, entry) {
-		x.Set(state.Key(state.KeyByBill, state.JoinKey(p.Bill.ID, entry)), nil)
+		x.Set(state.KeyOf(state.KeyByBill, p.Bill.ID, entry), nil)
 	}
 }
 

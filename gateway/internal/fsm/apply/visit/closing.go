@@ -42,7 +42,7 @@ func CloseRequest(x *journal.Tx, now time.Time, c *ledger.CloseRequest) state.Ou
 		p.EndCompletion()
 		ActOnPayment(x, p, nil)
 	}
-	return state.Outcome{ID: p.ID}
+	return state.Accept(p.ID)
 }
 
 // ReverseRequest closes a request ID as reversed, and cancels or refunds its payment if that is possible now. It
@@ -109,7 +109,7 @@ func continueReversal(x *journal.Tx, now time.Time, p *ledger.PaymentRecord) sta
 		}
 	case payment.ReversalWaits, payment.ReversalDone:
 	}
-	return state.Outcome{ID: p.ID}
+	return state.Accept(p.ID)
 }
 
 // refundReversed refunds all that a payment has kept. The refund has the payment's own request ID.
@@ -127,5 +127,5 @@ func refundReversed(x *journal.Tx, now time.Time, p *ledger.PaymentRecord) state
 	}
 	p.Reversal.RefundID = r.ID
 	startRefund(x, now, r, p)
-	return state.Outcome{ID: p.ID}
+	return state.Accept(p.ID)
 }

@@ -71,5 +71,5 @@ func CompletePayment(x *journal.Tx, now time.Time, c *ledger.Complete) state.Out
 	x.RememberRequest(now, c.Request, ledger.RequestResultPayment, p.ID)
 	ActOnPayment(x, p, effects)
 	p.KeepGrantOrder(c.Offers, c.Wallets)
-	return state.Outcome{ID: p.ID}
+	return state.Accept(p.ID)
 }

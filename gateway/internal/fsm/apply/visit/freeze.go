@@ -61,8 +61,8 @@ func IsPremiumFrozen(x *journal.Tx, rec *ledger.PremiumRecord) bool {
 // Thaw stores the history after a source or a stage has ended, and has every parked deadline checked again.
 func Thaw(x *journal.Tx) {
 	StoreHistory(x)
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartParked), "", math.MaxInt) {
-		x.Delete(state.Key(state.KeyRecovery, key))
+	for _, key := range x.ListKeys(state.Key(state.KeyRecovery, ledger.PartParked), math.MaxInt) {
+		x.Remove(state.KeyRecovery, key)
 	}
 	x.ReloadDeadlines()
 }

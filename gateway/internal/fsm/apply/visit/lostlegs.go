@@ -59,9 +59,9 @@ func checkRequestedLegs(x *journal.Tx, p *ledger.PaymentRecord) {
 
 // checkWaitingPayments repeats checkRequestedLegs when more is known about a peer. Unsettled payments get there later.
 func checkWaitingPayments(x *journal.Tx) {
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartRequesting), "", math.MaxInt) {
+	for _, key := range x.ListKeys(state.Key(state.KeyRecovery, ledger.PartRequesting), math.MaxInt) {
 		if p := x.Payments.Get(key[len(ledger.PartRequesting):]); p == nil {
-			x.Delete(state.Key(state.KeyRecovery, key))
+			x.Remove(state.KeyRecovery, key)
 		} else if !p.Recovery.Unsettled {
 			checkRequestedLegs(x, p)
 		}

@@ -80,7 +80,7 @@ func describeLostPayment(x *journal.Tx, p *ledger.PaymentRecord, v *ledger.Visit
 	x.Delete(LostKey(x, p))
 	p.Purpose, p.Institution, p.VisitID, p.DecideBy = policy.Purpose(v.Purpose), v.Institution, v.VisitID, v.DecideBy
 	x.Set(LostKey(x, p), nil)
-	x.Set(state.Key(state.KeyByVisit, state.JoinKey(p.VisitID, ledger.IDWithTime(p.Created, p.ID))), nil)
+	x.Set(state.KeyOf(state.KeyByVisit, p.VisitID, ledger.IDWithTime(p.Created, p.ID)), nil)
 	if rec := payer.IndexRecord(x, v.GrantID); rec != nil {
 		NameBeneficiary(x, p, rec)
 	} else if p.Purpose.Premium() {

@@ -45,14 +45,14 @@ func CreatePayment(x *journal.Tx, now time.Time, c *ledger.CreatePayment) state.
 	}
 	today := date.Of(now)
 	if c.VisitDate > today || c.VisitDate < today.AddDays(-ledger.BillDays) {
-		return state.Outcome{Code: code.InvalidRequest, Field: "/visit_date"}
+		return state.RefuseField(code.InvalidRequest, "/visit_date")
 	}
 	// Other payments of the same bill may be in the state, in an archive, or only partly recovered after a restore.
 	used := sumBill(x, c.Institution, c.Bill.ID)
 	used += sumArchivedShares(x, c.ArchivedShares)
 	used += sumLostShares(x, c.Institution, c.Bill.ID)
 	if used+c.Amount > c.Bill.SelfBorne-c.Bill.OwnPaid {
-		return state.Outcome{Code: code.AmountExceedsSelfBorne, Field: "/amount"}
+		return state.RefuseField(code.AmountExceedsSelfBorne, "/amount")
 	}
 	p := newPayment(x, now, c)
 	if x.Payments.Get(c.PaymentID) != nil {
@@ -75,7 +75,7 @@ func CreatePayment(x *journal.Tx, now time.Time, c *ledger.CreatePayment) state.
 	effects = askPremiumHome(x, c, p, effects)
 	ActOnPayment(x, p, effects)
 	p.KeepGrantOrder(c.Offers, c.Wallets)
-	return state.Outcome{ID: c.PaymentID}
+	return state.Accept(c.PaymentID)
 }
 
 // newPayment builds the record without storing it, so the request can still be rejected.
@@ -326,7 +326,7 @@ func decidePayment(
 	}
 	x.RememberRequest(now, r, ledger.RequestResultPayment, p.ID)
 	ActOnPayment(x, p, effects)
-	return state.Outcome{ID: p.ID}
+	return state.Accept(p.ID)
 }
 
 // checkPaymentRequest returns the payment that a new request names. If the request is a retry or is rejected, the last

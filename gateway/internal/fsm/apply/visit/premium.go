@@ -69,7 +69,7 @@ func CollectPremiums(x *journal.Tx, now time.Time, c *ledger.CollectPremiums) st
 // personsWithMandate lists persons with an active mandate behind a key, at most so many. It returns the key behind
 // which to go on, and whether there are no more.
 func personsWithMandate(x *journal.Tx, p policy.Purpose, after string, most int) ([]string, string, bool) {
-	prefix := state.Key(state.KeyMandateNotice, state.JoinKey(string(p)))
+	prefix := state.KeyOf(state.KeyMandateNotice, string(p))
 	lo := prefix
 	if after != "" {
 		lo = append(state.Key(state.KeyMandateNotice, after), 0)

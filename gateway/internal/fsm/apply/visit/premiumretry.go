@@ -46,7 +46,7 @@ func planRetryByDay(x *journal.Tx, rec *ledger.PremiumRecord) {
 		return
 	}
 	rec.Outages = 0 // endPremium has stored the record
-	morning := date.Of(x.Now).Start().Add(nightEnds)
+	morning := x.Today().Start().Add(nightEnds)
 	missing := []code.Code{code.BeneficiaryNotInsured, code.IdentityMismatch, code.NotFound}
 	if x.Format >= ledger.FormatCorrections { // A nightly job can also change the payer's status, or the amount due.
 		missing = append(missing, code.PayerNotInsured, code.PayerScheme, code.InvalidAmount, code.PremiumPaid)
@@ -61,7 +61,7 @@ func retryByDay(x *journal.Tx, rec *ledger.PremiumRecord) {
 	s := x.Seasons.Get(ledger.SeasonKey(rec.Purpose))
 	premium, step := ledger.NextSeasonStep(x.Rules, rec.Purpose, s, x.Now)
 	switch {
-	case s == nil || s.Year != rec.Year || s.Day != date.Of(x.Now) || s.Closing || s.Closed || step == ledger.SeasonClose:
+	case s == nil || s.Year != rec.Year || s.Day != x.Today() || s.Closing || s.Closed || step == ledger.SeasonClose:
 	case s.Open >= ledger.PremiumsOpenMax: // the person's number spreads the waiting ones over some minutes
 		spread := time.Duration(x.Config.Hash([]byte(rec.Person))[0]) * time.Second
 		setPremiumDeadline(x, rec, x.Now.Add(time.Minute+spread+spreadRetry(x, rec)))
@@ -83,7 +83,7 @@ func spreadRetry(x *journal.Tx, rec *ledger.PremiumRecord) time.Duration {
 // the next one waits, except in the last week of the season or a grant, under new rules or with a new mandate.
 func waitsForMoney(x *journal.Tx, rec *ledger.PremiumRecord, premium policy.Premium) bool {
 	const week = 7
-	today := date.Of(x.Now)
+	today := x.Today()
 	rules, none := x.Rules.At(today)
 	if x.Format < ledger.FormatCorrections || none != nil || rec.State != ledger.StateWaiting ||
 		premium.DaysLeft(today) <= week {

@@ -178,14 +178,14 @@ func reportPremiumUse(x *journal.Tx, p *ledger.PaymentRecord, use string) {
 
 // ReportPremiums sends a beneficiary's home one page of the reports that wait for it.
 func ReportPremiums(x *journal.Tx, _ time.Time, c *ledger.ReportPremiums) state.Outcome {
-	for _, key := range state.Keys(x.Txn, ledger.RegisterKey(ledger.KeyUnreported, string(c.Home)), "", ledger.PageMax) {
+	for _, key := range x.ListKeys(ledger.RegisterKey(ledger.KeyUnreported, string(c.Home)), ledger.PageMax) {
 		if pass := ledger.LastPart(key); len(pass) == len(passFreed) {
 			if !continuePremiumPass(x, c.Home, pass) {
 				break
 			}
 			continue
 		}
-		x.Delete(state.Key(state.KeyPremium, key))
+		x.Remove(state.KeyPremium, key)
 		if p := x.Payments.Get(ledger.LastPart(key)); p != nil {
 			setPremiumStage(x, p.ID, stageFree)
 			followPremiumUse(x, p)

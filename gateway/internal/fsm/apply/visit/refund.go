@@ -39,11 +39,11 @@ func CreateRefund(x *journal.Tx, now time.Time, c *ledger.CreateRefund) state.Ou
 		return state.Refuse(rejection)
 	}
 	if rejection != "" {
-		return state.Outcome{Code: rejection, Field: "/amount"}
+		return state.RefuseField(rejection, "/amount")
 	}
 	x.RememberRequest(now, c.Request, ledger.RequestResultRefund, r.ID)
 	startRefund(x, now, r, p)
-	return state.Outcome{ID: r.ID}
+	return state.Accept(r.ID)
 }
 
 // checkRefundCount reports true, with the rejection, if a payment can have no further refund.

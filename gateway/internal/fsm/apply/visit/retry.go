@@ -11,7 +11,6 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
@@ -193,7 +192,7 @@ func isBlockedByPatient(x *journal.Tx, c *ledger.CreatePayment) bool {
 		patient, _ = x.FindPerson(&c.Beneficiary)
 	}
 	blocked, limited := false, hasVisitLimit(x, c.Purpose)
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyByBeneficiary, state.JoinKey(patient)), "",
+	for _, key := range x.ListKeys(state.KeyOf(state.KeyByBeneficiary, patient),
 		ledger.HistoryMax) {
 		g := x.Grants.Get(ledger.LastPart(key))
 		blocked = blocked || g != nil && slices.ContainsFunc(listPossiblePayments(x, g), func(p *ledger.PaymentRecord) bool {
@@ -206,7 +205,7 @@ func isBlockedByPatient(x *journal.Tx, c *ledger.CreatePayment) bool {
 }
 
 func hasVisitLimit(x *journal.Tx, p policy.Purpose) bool {
-	rules, _ := x.Rules.At(date.Of(x.Now)) // Without rules, nothing is paid.
+	rules, _ := x.Rules.At(x.Today()) // Without rules, nothing is paid.
 	return rules.Terms(p).VisitLimit > 0
 }
 
@@ -214,7 +213,7 @@ func hasVisitLimit(x *journal.Tx, p policy.Purpose) bool {
 func listPossiblePayments(x *journal.Tx, g *ledger.GrantRecord) []*ledger.PaymentRecord {
 	var list []*ledger.PaymentRecord
 	attributed := state.Key(state.KeyRecovery, ledger.PartLost+state.JoinKey(ledger.UnknownTagged+g.ID))
-	for _, key := range state.Keys(x.Txn, attributed, "", ledger.HistoryMax) {
+	for _, key := range x.ListKeys(attributed, ledger.HistoryMax) {
 		p := x.Payments.Get(ledger.LastPart(key[len(ledger.PartLost):]))
 		if p != nil && slices.ContainsFunc(p.Legs, func(l payment.Leg) bool { return l.GrantID == g.ID }) {
 			list = append(list, p)

@@ -97,8 +97,8 @@ func SettlePeer(x *journal.Tx, peer federation.Region) {
 	h.Unsettled, h.Opaque = Without(h.Unsettled, peer), Without(h.Opaque, peer)
 	checkWaitingPayments(x)
 	if len(h.Unsettled) == 0 {
-		for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartSuspect), "", math.MaxInt) {
-			x.Delete(state.Key(state.KeyRecovery, key))
+		for _, key := range x.ListKeys(state.Key(state.KeyRecovery, ledger.PartSuspect), math.MaxInt) {
+			x.Remove(state.KeyRecovery, key)
 		}
 	}
 	Thaw(x)
