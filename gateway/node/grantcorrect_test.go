@@ -120,7 +120,8 @@ func (d *importDesk) checkCorrectionSummary(id string) {
 	s := shown.Summary
 	for i, want := range []string{
 		"Grants that end permanently: 20", "Limits that are removed: 50", "Wallets that rise: 2, by ¥15.00 in all",
-		"New rows, whose wallets rise from zero: 1, by ¥10.00 in all", "Used amounts of the year that rise: 1028, by ¥2057.00 in all",
+		"New rows, whose wallets rise from zero: 1, by ¥10.00 in all",
+		"Used amounts of the year that rise: 1028, by ¥2057.00 in all",
 		"Used annual quotas that rise: 1028, by ¥2057.00 in all", "Corrected rows in all: 1099",
 		"All changes of wallets, up or down: ¥25.00",
 		"WARNING: imported grants that this file lacks: 1, including CN-7.",

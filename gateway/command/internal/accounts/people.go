@@ -160,10 +160,13 @@ func (c *peopleComparison) add(rows []int, answer []byte) error {
 		c.parts = append(c.parts, *out.Part)
 	}
 	each(out.Renamed, func(row int) {
-		c.refusals.Add(&spreadsheet.RowError{Row: row, Reason: bilingual.Format(
-			"the region has this identity number under a different name, or has replaced it with a new number",
-			"本地区已有该证件号码，但姓名不同，或该号码已变更"), Fix: bilingual.Format(
-			"correct the list, or enter the new name with gateway book post", "请更正名单，或用gateway book post办理更名")})
+		c.refusals.Add(&spreadsheet.RowError{
+			Row: row, Reason: bilingual.Format(
+				"the region has this identity number under a different name, or has replaced it with a new number",
+				"本地区已有该证件号码，但姓名不同，或该号码已变更"),
+			Fix: bilingual.Format(
+				"correct the list, or enter the new name with gateway book post", "请更正名单，或用gateway book post办理更名"),
+		})
 	})
 	if c.unsupported = c.unsupported || out.Existing == nil; out.Existing != nil {
 		c.existing += out.Existing.Count

@@ -257,7 +257,7 @@ func checkSignature(directories []*federation.Directory, c *auditlog.Checkpoint)
 	for _, d := range directories {
 		key, ok := d.Key(federation.Region(c.Region), c.KeyID)
 		if ok && key.Use == federation.UseSign && key.ValidAt(c.At) &&
-			(cli.NewChecker()).Verify(key.Public, c.Message(), c.Signature) == nil {
+			cli.NewChecker().Verify(key.Public, c.Message(), c.Signature) == nil {
 			return nil
 		}
 	}

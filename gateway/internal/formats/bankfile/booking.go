@@ -183,7 +183,8 @@ func (r *reader) readSides(b *booking) {
 		r.Keep(in.Refuse(bilingual.Format("the row has both a debit and a credit", "本行同时有借方和贷方金额"), exportAgain()))
 	case both != 0 && both != b.value && both != -b.value, b.value > 0 && side != "" && b.isDebit != (side == fieldDebit):
 		r.Keep(out.Refuse(bilingual.Format(
-			"the debit and the credit contradict the row's amount or direction", "借方、贷方金额与本行的交易金额或借贷标志不一致"), exportAgain()))
+			"the debit and the credit contradict the row's amount or direction", "借方、贷方金额与本行的交易金额或借贷标志不一致"),
+			exportAgain()))
 	}
 }
 
@@ -200,7 +201,8 @@ func (r *reader) readSerial(b *booking) string {
 	case b.value != 0:
 		r.Keep(c.Refuse(bilingual.Format(
 			"the row has neither a serial number nor a balance, so it could be counted twice",
-			"本行既没有流水号也没有余额，无法防止重复计入"), bilingual.Format("export the statement with one of these columns", "请导出带有流水号或余额的对账单")))
+			"本行既没有流水号也没有余额，无法防止重复计入"),
+			bilingual.Format("export the statement with one of these columns", "请导出带有流水号或余额的对账单")))
 	}
 	return serial
 }

@@ -113,7 +113,8 @@ func (r *reader) chooseReading() (reading, error) {
 	}
 	return plain, &spreadsheet.RowError{
 		Row: r.rows[negative].Row, Question: askSigns(), Reason: bilingual.Format(
-			"all debits are negative, so they may be payments or reversals", "借方金额全为负数，无法区分支出与红字冲正"), Fix: bilingual.Format(
+			"all debits are negative, so they may be payments or reversals", "借方金额全为负数，无法区分支出与红字冲正"),
+		Fix: bilingual.Format(
 			"confirm the sign with a mapping, or export the statement with its opening balance and balances",
 			"请用映射确认负号的含义，或导出带期初余额和余额的对账单"),
 	}
@@ -132,9 +133,10 @@ func askSigns() *mapping.Question {
 // askDirection returns the error of a file with one column of amounts, which may have a direction in an unknown column.
 func (r *reader) askDirection(plain reading) error {
 	e := r.direction.Refuse(bilingual.Format(
-		"the file does not show whether the amounts are incoming or outgoing", "无法确定各金额是收入还是支出"), bilingual.Format(
-		"map the column with the direction, or confirm that outgoing amounts have a minus sign",
-		"请映射借贷标志列，或确认支出都带负号"))
+		"the file does not show whether the amounts are incoming or outgoing", "无法确定各金额是收入还是支出"),
+		bilingual.Format(
+			"map the column with the direction, or confirm that outgoing amounts have a minus sign",
+			"请映射借贷标志列，或确认支出都带负号"))
 	if plain.checks > 2*plain.breaks && r.contradicts == 0 { // most balances agree, so a row is missing
 		return plain.first
 	}

@@ -114,9 +114,10 @@ func (r *reader) checkLeadingZeros(refusals *spreadsheet.Refusals) {
 		if len(c.Text) < r.longest {
 			refusals.Add(c.Refuse(bilingual.Format(
 				"the code is shorter than other numeric codes, so a spreadsheet may have dropped its leading zeros",
-				"该代码短于其他纯数字代码，开头的0可能已被表格软件去掉"), bilingual.Format(
-				"format the column as text and copy the codes again; if the code is right, put an apostrophe (') before it",
-				"请把该列设为“文本”格式并重新复制代码；如代码无误，请在其前面加半角单引号（'）")))
+				"该代码短于其他纯数字代码，开头的0可能已被表格软件去掉"),
+				bilingual.Format(
+					"format the column as text and copy the codes again; if the code is right, put an apostrophe (') before it",
+					"请把该列设为“文本”格式并重新复制代码；如代码无误，请在其前面加半角单引号（'）")))
 		}
 	}
 }
@@ -130,7 +131,8 @@ func (r *reader) readEntry(id string) policy.Designation {
 	} else if strings.Contains(d.Name, "?") {
 		r.Keep(name.Refuse(bilingual.Format(
 			"the name has a question mark, so a character was probably lost when the file was saved",
-			"名称中有问号，保存文件时可能有字符丢失"), bilingual.Format("save the original as .xlsx, or as CSV in UTF-8", "请把原文件另存为.xlsx或“CSV UTF-8”")))
+			"名称中有问号，保存文件时可能有字符丢失"),
+			bilingual.Format("save the original as .xlsx, or as CSV in UTF-8", "请把原文件另存为.xlsx或“CSV UTF-8”")))
 	}
 	kind, err := r.Code("kind")
 	r.Keep(err)

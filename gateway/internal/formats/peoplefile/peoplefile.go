@@ -152,7 +152,8 @@ func (r *reader) readBalances(p *config.Person) {
 		for _, c := range []spreadsheet.Cell{balance, opening} {
 			if a, err := c.Amount(); !c.Omitted() && (err != nil || a != 0) {
 				r.Keep(c.Refuse(bilingual.Format(
-					"the row has a balance, but the resident scheme has no personal account", "居民医保没有个人账户，此处却有余额"), bilingual.Format("check the scheme, or leave the balance empty", "请核对险种，或留空")))
+					"the row has a balance, but the resident scheme has no personal account", "居民医保没有个人账户，此处却有余额"),
+					bilingual.Format("check the scheme, or leave the balance empty", "请核对险种，或留空")))
 			}
 		}
 		p.Balance, p.YearOpening = "0.00", "0.00"

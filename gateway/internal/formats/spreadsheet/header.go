@@ -137,7 +137,8 @@ func (t *Table) checkHeading(u *usedColumn) error {
 	switch {
 	case c.doubtful:
 		return t.doubtFile(c.rowError(row, bilingual.Format(
-			"the text in brackets may change the meaning of the column", "表头括号中的文字可能改变该列的含义"), bilingual.Format("confirm with a mapping that the column is %s", "请用映射确认该列为%s", u.title())).
+			"the text in brackets may change the meaning of the column", "表头括号中的文字可能改变该列的含义"),
+			bilingual.Format("confirm with a mapping that the column is %s", "请用映射确认该列为%s", u.title())).
 			asking(l.askColumn(c, "", u)))
 	case u.Kind != Amounts:
 	case c.unit != "" && !slices.Contains(units, c.unit):
@@ -145,11 +146,13 @@ func (t *Table) checkHeading(u *usedColumn) error {
 			bilingual.Format("export the amounts in yuan", "请以元为单位导出金额"))
 	case l.lacksUnit(u):
 		return t.doubtFile(c.rowError(row, bilingual.Format(
-			"another amount column is not in yuan, and this column has no unit", "另一金额列的单位不是元，而本列未注明单位"), fixUnit()).asking(askUnit("")))
+			"another amount column is not in yuan, and this column has no unit", "另一金额列的单位不是元，而本列未注明单位"),
+			fixUnit()).asking(askUnit("")))
 	case c.isForeign && c.unit == "" &&
 		(unitSuffix.MatchString(normalize(c.heading)) || !slices.ContainsFunc(sample(t.ahead, u.at), hasFen)):
 		return t.doubtFile(c.rowError(row, bilingual.Format(
-			"neither the heading nor the values show that the unit is yuan", "表头和数值都不能表明单位是元"), fixUnit()).asking(askUnit("")))
+			"neither the heading nor the values show that the unit is yuan", "表头和数值都不能表明单位是元"),
+			fixUnit()).asking(askUnit("")))
 	case c.isForeign && c.unit == "":
 		t.learned = append(t.learned, mapping.Decision{Section: mapping.Unit, Value: yuan})
 	}

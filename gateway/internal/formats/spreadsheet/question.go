@@ -230,7 +230,8 @@ func (c *column) askCode(word string) *mapping.Question {
 // askUnit asks for the unit of the amounts. If a note states a unit, the answer also settles that note.
 func askUnit(proposed string, stated ...string) *mapping.Question {
 	q := newQuestion(bilingual.Format(
-		"What is the unit of the amounts whose heading has none?", "表头未注明单位的金额以什么为单位？"), mapping.Unit, "", "")
+		"What is the unit of the amounts whose heading has none?", "表头未注明单位的金额以什么为单位？"),
+		mapping.Unit, "", "")
 	for _, unit := range stated {
 		q.Open = append(q.Open, mapping.Decision{Section: mapping.StatedUnits, Value: unit})
 	}

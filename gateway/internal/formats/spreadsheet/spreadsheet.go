@@ -273,8 +273,9 @@ func (t *Table) finish() {
 		if c.rounded.Row > 0 && !c.hasExact && !t.isExactByChance(c) {
 			t.report(c.rounded.Refuse(bilingual.Format(
 				"all long numbers in this column have only zeros after the 15th digit, as if a spreadsheet had rounded them",
-				"本列的长号码第15位之后全为0，疑似已被表格软件舍去末尾几位"), bilingual.Format("%s; if the number is right, put an apostrophe (') before it",
-				"%s；如号码无误，请在其前面加半角单引号（'）", fixDigits())))
+				"本列的长号码第15位之后全为0，疑似已被表格软件舍去末尾几位"),
+				bilingual.Format("%s; if the number is right, put an apostrophe (') before it",
+					"%s；如号码无误，请在其前面加半角单引号（'）", fixDigits())))
 		}
 	}
 	t.report(t.checkStatedUnits())

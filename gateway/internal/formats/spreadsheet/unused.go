@@ -293,7 +293,8 @@ func (t *Table) checkColumn(c *column) {
 	}
 	if c.echo.lower > 0 && c.echo.equal >= c.echo.lower {
 		t.report(c.rowError(c.echo.firstLower, bilingual.Format(
-			"the column repeats the amount of most rows, but is lower in this one", "该列在多数行与金额相同，在本行却较小"), c.fixMeaning()).asking(l.askColumn(c, "", l.amount)))
+			"the column repeats the amount of most rows, but is lower in this one", "该列在多数行与金额相同，在本行却较小"),
+			c.fixMeaning()).asking(l.askColumn(c, "", l.amount)))
 	}
 	if c.role != roleUnknown || len(c.values)+len(c.asked) > 0 || !l.marksRows(c) {
 		return

@@ -209,7 +209,8 @@ func (p *institutionPlan) compare(stored, wanted *policy.Designation) {
 	switch {
 	case wanted == nil:
 		p.remove = append(p.remove, stored.Code)
-		p.removals = append(p.removals, ledger.ImportChange{Reference: stored.Code, Values: "- " + describeInstitution(stored)})
+		p.removals = append(p.removals,
+			ledger.ImportChange{Reference: stored.Code, Values: "- " + describeInstitution(stored)})
 	case wanted.Equal(stored):
 		p.Unchanged++
 	default:

@@ -1,7 +1,7 @@
 // Package approval summarizes an approval request for the second approver. A summary begins with what cannot be undone.
 // Its first facts count and sum the changes by kind, the most serious kind first. It is derived from the region's state
-// and from the command that the approval applies, and never from the proposer's HTTP request. The only exception is what
-// a file has skipped or lacks, which changes nothing.
+// and from the command that the approval applies, and never from the proposer's HTTP request. The only exception is
+// what a file has skipped or lacks, which changes nothing.
 //
 // A new kind of approval request needs a case in Reader.Summarize. A test in package admin fails for an endpoint that
 // has none.

@@ -28,7 +28,7 @@ func (r Reader) summarizeEntries(c *ledger.PostEntries) (*admin.ActSummary, erro
 		"Balances change immediately. A posted entry cannot be deleted, only corrected by another entry.",
 		"批准后余额立即变动。已登记的账务无法删除，只能另行更正。"))
 	items := make([]item, 0, len(c.Entries))
-	totals := map[ledger.EntryKind]*total{}
+	totals := make(map[ledger.EntryKind]*total)
 	for kind, name := range entryKinds {
 		totals[kind] = &total{name: say("Total for %s", "%s", name)}
 	}

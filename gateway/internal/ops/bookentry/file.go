@@ -107,9 +107,10 @@ func readEntry(r *spreadsheet.RowReader) (Entry, money.Amount) {
 	if fullWidth.MatchString(e.Number) {
 		r.Keep(r.Cell("number").Refuse(bilingual.Format(
 			"the number contains full-width characters, so it differs from the same number in half-width characters",
-			"流水号含有全角字符，与半角的同一号码会被当作两笔"), bilingual.Format(
-			"delete the row if it was already posted with this number, or otherwise retype the number",
-			"如本行已按此号码入账，请删除本行；否则请改用半角字符")))
+			"流水号含有全角字符，与半角的同一号码会被当作两笔"),
+			bilingual.Format(
+				"delete the row if it was already posted with this number, or otherwise retype the number",
+				"如本行已按此号码入账，请删除本行；否则请改用半角字符")))
 	}
 	kind, err := r.Code("kind")
 	r.Keep(err)

@@ -55,14 +55,21 @@ var changeKinds = []changeKind{
 	{KindCorrected, "Corrected rows in all", "更正的行合计"},
 }
 
-// chineseValues translates the text of a change.
-var chineseValues = strings.NewReplacer(
+// chineseWords has each word of a change, followed by its translation.
+var chineseWords = []string{
 	"per_payment_limit", "单笔限额", "monthly_limit", "月度限额", "annual_limit", "年度限额", "wallet_left", "钱包余额",
 	"used_year", "本年已用", "used_month", "本月已用", "quota_used", "已占用年度额度", "as_of", "统计截止日期",
 	"resident_paid_year", "居民医保已缴年度", "ltc_paid_year", "长护险已缴年度", "status", "绑定状态", newRow, "新增行",
 	"active", "有效", "suspended", "暂停", "pending_beneficiary", "待使用人确认", "revoked", "已终止", "ended", "已终止",
 	" -", " 无", ", ", "，",
-)
+}
+
+func translateValues(values string) string {
+	for pair := range slices.Chunk(chineseWords, 2) {
+		values = strings.ReplaceAll(values, pair[0], pair[1])
+	}
+	return values
+}
 
 // FindKind returns the position of a kind in a summary, or -1 for an unknown name.
 func FindKind(name string) int {
@@ -190,7 +197,7 @@ func DescribeChange(c admin.GrantChange) bilingual.Text {
 		})
 	}
 	values := strings.Join(columns, ", ")
-	return bilingual.Text{EN: c.Reference + ": " + values, ZH: c.Reference + "：" + chineseValues.Replace(values)}
+	return bilingual.Text{EN: c.Reference + ": " + values, ZH: c.Reference + "：" + translateValues(values)}
 }
 
 // DescribeAbsent warns of the imported grants that a correction lacks, and says how to end them.

@@ -74,7 +74,7 @@ func describeOver() admin.GrantResult {
 
 func (im *importer) describeCorrected(it *item) {
 	values := it.planned.Values
-	it.result = newResult(admin.GrantCorrected, "", "Correction: "+values+".", "更正："+chineseValues.Replace(values)+"。")
+	it.result = newResult(admin.GrantCorrected, "", "Correction: "+values+".", "更正："+translateValues(values)+"。")
 	if it.result.GrantID, it.result.Change = it.Grant.GrantID, it.planned; im.order.ImportID == "" {
 		it.result.State = admin.GrantValid
 	}

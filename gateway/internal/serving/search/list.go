@@ -113,4 +113,6 @@ func (f *Finder) mayHaveStatus(id, status string) bool {
 	return !slices.Contains(openStatuses, status)
 }
 
-var openStatuses = []string{client.PaymentRequested, client.PaymentHeld, client.PaymentCapturing, client.PaymentReleasing}
+var openStatuses = []string{
+	client.PaymentRequested, client.PaymentHeld, client.PaymentCapturing, client.PaymentReleasing,
+}

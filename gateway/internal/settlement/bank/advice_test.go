@@ -37,11 +37,11 @@ func takeFirstAdvice(w *countrytest.Country, at federation.Region, serial string
 	return a.As + ":" + a.Of
 }
 
-func matchAndKeep(w *countrytest.Country, at federation.Region, s *bankfile.Statement, keep ...int) *ledger.BookBank {
+func matchAndKeep(w *countrytest.Country, s *bankfile.Statement, keep ...int) *ledger.BookBank {
 	w.T.Helper()
-	c, err := w.Regions[at].Bank().PlanMatch(w.T.Context(), s, keep...)
+	c, err := w.Regions[fuzhou].Bank().PlanMatch(w.T.Context(), s, keep...)
 	w.Must(err)
-	w.Put(at, c)
+	w.Put(fuzhou, c)
 	return c
 }
 
@@ -49,7 +49,8 @@ func matchAndKeep(w *countrytest.Country, at federation.Region, s *bankfile.Stat
 func parseTimed(w *countrytest.Country, rows ...[4]string) *bankfile.Statement {
 	text := "交易日期,交易时间,交易金额,余额,对方账号,摘要\n"
 	for _, r := range rows {
-		text += fmt.Sprintf("%s,%s,%s,%s,%s,%s\n", date.Of(time.Now()), r[0], r[1], r[2], countrytest.AccountOf(beijing), r[3])
+		text += fmt.Sprintf("%s,%s,%s,%s,%s,%s\n",
+			date.Of(time.Now()), r[0], r[1], r[2], countrytest.AccountOf(beijing), r[3])
 	}
 	s, _, err := bankfile.Parse(w.T.Context(), []byte(text), mapping.Mapping{})
 	w.Must(err)
@@ -63,12 +64,12 @@ func TestRepaymentWithTheSameBalanceIsNew(t *testing.T) {
 	withDebt(t, func(w *countrytest.Country, reference string) {
 		w.WantList(fuzhou, "400.00")
 		w.WantList(fuzhou, "400.00 copy")
-		matchAndKeep(w, fuzhou, parseTimed(w, [4]string{"09:00:00", "-400.00", "600.00", reference},
+		matchAndKeep(w, parseTimed(w, [4]string{"09:00:00", "-400.00", "600.00", reference},
 			[4]string{"10:00:00", "400.00", "1000.00", "退汇 " + reference}))
 		takeFirstAdvice(w, fuzhou, w.ReadStatement(fuzhou).Unidentified[0].Serial)
 		afternoon := parseTimed(w, [4]string{"15:00:00", "-400.00", "600.00", reference}, // the copy
 			[4]string{"16:00:00", "50.00", "650.00", "利息"})
-		c := matchAndKeep(w, fuzhou, afternoon, afternoon.Entries[0].Row)
+		c := matchAndKeep(w, afternoon, afternoon.Entries[0].Row)
 		if w.Decide(fuzhou, reference+"-0", admin.AsCancel) == nil {
 			w.T.Errorf("the debit of 15:00 is taken for that of 09:00 (known %d), even with --keep. The next list has %s, "+
 				"with the alarms %v", c.Known, w.TakeList(fuzhou).Total, w.ReadBook(fuzhou).ListAlarms(time.Now()))
@@ -121,7 +122,7 @@ func TestStrangersRefundIsNoAdvisedReturn(t *testing.T) {
 	t.Parallel()
 	withDebt(t, func(w *countrytest.Country, reference string) {
 		w.WantList(fuzhou, "400.00")
-		matchAndKeep(w, fuzhou, countrytest.NewStatement(fuzhou, entry("1", beijing, -400_00, reference),
+		matchAndKeep(w, countrytest.NewStatement(fuzhou, entry("1", beijing, -400_00, reference),
 			entry("2", stranger, 400_00, "医院违规费用退款")))
 		w.T.Log(takeFirstAdvice(w, fuzhou, "2"))
 		w.WantList(fuzhou, "")
@@ -191,7 +192,7 @@ func TestOpenDebitToThePayeeComesBeforeTheList(t *testing.T) {
 	t.Parallel()
 	withDebt(t, func(w *countrytest.Country, _ string) {
 		settleJanuary(w, fuzhou, chengdu, 250_00)
-		matchAndKeep(w, fuzhou, countrytest.NewStatement(fuzhou, entry("1", beijing, -650_00, "批量代付")), 2)
+		matchAndKeep(w, countrytest.NewStatement(fuzhou, entry("1", beijing, -650_00, "批量代付")), 2)
 		if step := w.ReadStatement(fuzhou).NextStep; step != "decide" {
 			w.T.Errorf("the next step is %s, and the list has %s", step, w.TakeList(fuzhou).Total)
 		}

@@ -52,7 +52,7 @@ func (m *matching) concernsClearing(row *bankfile.Entry, e *ledger.BankEntry) bo
 // sumBatches returns the amounts with which the bank would debit several orders again, even after they are paid: the
 // totals of the lists and their copies, and the batches that already count.
 func (b *Book) sumBatches() map[money.Amount]bool {
-	lists, batches := map[string][]ledger.BankOrder{}, map[money.Amount]bool{}
+	lists, batches := map[string][]ledger.BankOrder{}, make(map[money.Amount]bool)
 	for _, t := range b.Transfers {
 		for _, o := range t.Book.Orders {
 			lists[o.List] = append(lists[o.List], o)

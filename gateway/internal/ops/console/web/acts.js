@@ -100,7 +100,12 @@ export function drawSummary(summary) {
     ],
     rest.length > 0 &&
       h("details", {}, h("summary", {}, t(`其余 ${rest.length} 项`, `${rest.length} more`)), drawList(rest)),
-    !!summary.more && h("small", {}, t(`另有 ${summary.more} 项，点击“批准”可先查看`, `${summary.more} more, which Approve shows before you decide`)),
+    !!summary.more &&
+      h(
+        "small",
+        {},
+        t(`另有 ${summary.more} 项，点击“批准”可先查看`, `${summary.more} more, which Approve shows before you decide`),
+      ),
   );
 }
 
