@@ -25,7 +25,7 @@ type BankEntry struct {
 	Fee   string `json:"fee,omitempty"` // what the bank has kept of a return
 
 	Label string `json:"label,omitempty"` // the bank's word for the kind of row, such as 退汇
-	// Explanation says what an open entry is and why it does not count. Advice has the likeliest decision first.
+	// Explanation says what an open entry is and why it does not count. Advice has the decisions that may fit.
 	Explanation []Words      `json:"explanation,omitempty"`
 	Advice      []BankAdvice `json:"advice,omitempty"`
 }

@@ -207,9 +207,10 @@ var paymentKinds = []Kind{
 		Notes: say(
 			"The amount is the largest excess over one limit. For an ended binding, it is all that the gateway has "+
 				"paid under it, also before its end. A quota is checked only for the present benefit year, and "+
-				"its alarm names the payer's grant that has paid most.",
+				"its alarm names the payer's grant that has paid most. It can be false if a later row of a large file lowers "+
+				"that payer's spending again.",
 			"金额是各项限额中最大的超出部分。对已解除的绑定，金额是网关在其下的全部支付，含解除之前的支付。"+
-				"年度额度只核对本年度，其告警指明该共济人名下支付最多的授权。"),
+				"年度额度只核对本年度，其告警指明该共济人名下支付最多的授权。如果大文件中靠后的行又调低了该共济人的已用金额，这条告警可能是误报。"),
 	},
 	{
 		Name: "grants_ending", Money: true,

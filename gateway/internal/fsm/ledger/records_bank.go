@@ -63,7 +63,12 @@ type BankOrder struct {
 	CanceledAfter int
 	// Prints counts its list and each copy. It is 0 for a list from before FormatBills, whose copies are not recorded.
 	Prints int `record:"rare"`
+	// CopyTotals has the totals of its latest copies, by which a batch shows that it has paid one.
+	CopyTotals []CopyTotal `record:"rare"`
 }
+
+// CopyTotal is the sum of all rows of a copy.
+type CopyTotal struct{ Amount money.Amount }
 
 // Allocation gives a part of a bank entry to a transfer.
 type Allocation struct {

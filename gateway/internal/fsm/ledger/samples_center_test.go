@@ -54,7 +54,7 @@ func sampleBankEntry() ledger.BankEntry {
 }
 
 func sampleBankTransfers() []ledger.BankTransfer {
-	orders := []ledger.BankOrder{{"list", sampleTime(1), "622", true, 2, 1, 3}}
+	orders := []ledger.BankOrder{{"list", sampleTime(1), "622", true, 2, 1, 3, []ledger.CopyTotal{{4}}}}
 	allocations := []ledger.Allocation{{"b-1", 1, -2, 3, true}}
 	return []ledger.BankTransfer{{"GJ", []string{"b-1"}, 1, true, orders, allocations, true, "left", 4}}
 }

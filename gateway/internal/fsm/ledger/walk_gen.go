@@ -1229,9 +1229,17 @@ func (r *BankOrder) Walk(c *record.Coder) {
 	c.Bool(&r.Changed)
 	record.Int(c, &r.Amount)
 	record.Int(c, &r.CanceledAfter)
-	if r.Prints != 0 || c.IsReading() {
+	if r.Prints != 0 || len(r.CopyTotals) > 0 || c.IsReading() {
 		record.Int(c, &r.Prints)
 	}
+	if len(r.CopyTotals) > 0 || c.IsReading() {
+		record.List(c, &r.CopyTotals)
+	}
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *CopyTotal) Walk(c *record.Coder) {
+	record.Int(c, &r.Amount)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -29,12 +29,28 @@ func findOpenEntry(w *countrytest.Country, at federation.Region, serial string) 
 	return open[i]
 }
 
-// takeFirstAdvice runs the first command that clearing show prints for an entry.
-func takeFirstAdvice(w *countrytest.Country, at federation.Region, serial string) string {
+func findAdvice(w *countrytest.Country, at federation.Region, serial, as string) admin.BankAdvice {
 	w.T.Helper()
-	a := findOpenEntry(w, at, serial).Advice[0]
-	w.Must(w.Decide(at, serial, a.As, strings.FieldsFunc(a.Of, func(r rune) bool { return r == ',' })...))
-	return a.As + ":" + a.Of
+	all := findOpenEntry(w, at, serial).Advice
+	i := slices.IndexFunc(all, func(a admin.BankAdvice) bool { return a.As == as })
+	if i < 0 {
+		w.T.Fatalf("%s lacks the advice %s: %+v", serial, as, all)
+	}
+	return all[i]
+}
+
+// takeAdvice runs the command that clearing show prints for what the bank says about an entry.
+func takeAdvice(w *countrytest.Country, at federation.Region, serial, as string) {
+	w.T.Helper()
+	w.Must(w.Decide(at, serial, as, strings.FieldsFunc(findAdvice(w, at, serial, as).Of, func(r rune) bool {
+		return r == ','
+	})...))
+}
+
+// wantCondition checks that a decision is offered only for a row beyond those that already count.
+func wantCondition(w *countrytest.Country, at federation.Region, serial, as string) {
+	w.T.Helper()
+	wantText(w, findAdvice(w, at, serial, as).Effect, "ONLY if the bank has booked more such rows than the 1", "已计入的 1 笔")
 }
 
 func matchAndKeep(w *countrytest.Country, s *bankfile.Statement, keep ...int) *ledger.BookBank {
@@ -66,7 +82,7 @@ func TestRepaymentWithTheSameBalanceIsNew(t *testing.T) {
 		w.WantList(fuzhou, "400.00 copy")
 		matchAndKeep(w, parseTimed(w, [4]string{"09:00:00", "-400.00", "600.00", reference},
 			[4]string{"10:00:00", "400.00", "1000.00", "退汇 " + reference}))
-		takeFirstAdvice(w, fuzhou, w.ReadStatement(fuzhou).Unidentified[0].Serial)
+		takeAdvice(w, fuzhou, w.ReadStatement(fuzhou).Unidentified[0].Serial, admin.AsReturn)
 		afternoon := parseTimed(w, [4]string{"15:00:00", "-400.00", "600.00", reference}, // the copy
 			[4]string{"16:00:00", "50.00", "650.00", "利息"})
 		c := matchAndKeep(w, afternoon, afternoon.Entries[0].Row)
@@ -109,9 +125,9 @@ func TestAdvisedReturnIsTheSendersPayment(t *testing.T) {
 		}
 		back := list[1]
 		w.Must(w.Match(beijing, beijing, entry("R", federation.Region(back.Payee), 400_00, "退汇 户名不符")))
-		advice := takeFirstAdvice(w, beijing, "R")
+		takeAdvice(w, beijing, "R", admin.AsReturn)
 		if again := w.TakeList(beijing).Payments; len(again) != 1 || again[0].Payee != back.Payee {
-			w.T.Errorf("%s has returned its money. After %s, the list pays %+v, with the alarms %v", back.Payee, advice, again,
+			w.T.Errorf("%s has returned its money. The list pays %+v, with the alarms %v", back.Payee, again,
 				w.ReadBook(beijing).ListAlarms(time.Now()))
 		}
 	})
@@ -124,8 +140,9 @@ func TestStrangersRefundIsNoAdvisedReturn(t *testing.T) {
 		w.WantList(fuzhou, "400.00")
 		matchAndKeep(w, countrytest.NewStatement(fuzhou, entry("1", beijing, -400_00, reference),
 			entry("2", stranger, 400_00, "医院违规费用退款")))
-		w.T.Log(takeFirstAdvice(w, fuzhou, "2"))
-		w.WantList(fuzhou, "")
+		if advice := findOpenEntry(w, fuzhou, "2").Advice; len(advice) != 1 || advice[0].As != admin.AsOther {
+			w.T.Errorf("the advice is %+v", advice)
+		}
 	})
 }
 
@@ -137,19 +154,20 @@ func TestAdvisedPaymentIsTheSendersTransfer(t *testing.T) {
 		w.Owe(w.Day, xiamen, beijing, 500_00)
 		w.Settle(five...)
 		w.Must(w.Match(beijing, beijing, entry("1", xiamen, 400_00, "")))
-		w.T.Log(takeFirstAdvice(w, beijing, "1"))
+		takeAdvice(w, beijing, "1", admin.AsPayment)
 		w.WantState(beijing, fuzhou, "due 0.00")
 	})
 }
 
-// TestReturnFeeIsNoAdvisedPayment: the bank charges 5.00 for the return, and quotes the reference.
-func TestReturnFeeIsNoAdvisedPayment(t *testing.T) {
+// TestReturnFeeIsCalledAFee: the bank charges 5.00 for the return, and quotes the reference.
+func TestReturnFeeIsCalledAFee(t *testing.T) {
 	t.Parallel()
 	withDebt(t, func(w *countrytest.Country, reference string) {
 		w.WantList(fuzhou, "400.00")
 		returnFirstOrder(w, reference)
 		w.Must(w.Match(fuzhou, fuzhou, entry("3", stranger, -5_00, "退汇手续费 "+reference)))
-		w.T.Log(takeFirstAdvice(w, fuzhou, "3"))
+		wantText(w, findOpenEntry(w, fuzhou, "3").Explanation, "fee for a return")
+		takeAdvice(w, fuzhou, "3", admin.AsOther)
 		w.WantList(fuzhou, "400.00")
 	})
 }
@@ -160,7 +178,7 @@ func TestPaymentWithItsFeeIsNoAdvisedOtherBusiness(t *testing.T) {
 	withDebt(t, func(w *countrytest.Country, reference string) {
 		w.WantList(fuzhou, "400.00")
 		w.Must(w.Match(fuzhou, fuzhou, entry("1", beijing, -405_00, reference+" 含手续费5.00")))
-		w.T.Log(takeFirstAdvice(w, fuzhou, "1"))
+		takeAdvice(w, fuzhou, "1", admin.AsPayment)
 		w.WantList(fuzhou, "")
 	})
 }
@@ -177,12 +195,8 @@ func TestTwinIsOfAnotherDownload(t *testing.T) {
 			x, y := dropSerial(first, fmt.Sprintf("%d400.00", n+1)), dropSerial(first, fmt.Sprintf("%d800.00", n+1))
 			w.Must(w.Match(beijing, beijing, first))
 			w.Must(w.Match(beijing, beijing, x, y))
-			if text := fmt.Sprint(findOpenEntry(w, beijing, x.Serial).Explanation); !strings.Contains(text, first.Serial) {
-				takeFirstAdvice(w, beijing, x.Serial)
-				takeFirstAdvice(w, beijing, y.Serial)
-				w.T.Fatalf("the bank has 800.00, and the gateway %s. The explanation does not name %s: %s",
-					w.FindTransfer(beijing, fuzhou).Settled, first.Serial, text)
-			}
+			wantText(w, findOpenEntry(w, beijing, x.Serial).Explanation, "3 entries have", first.Serial)
+			wantCondition(w, beijing, x.Serial, admin.AsPayment)
 		}
 	})
 }
@@ -225,8 +239,7 @@ func TestAdviceForACutReferenceCanBeFollowed(t *testing.T) {
 	t.Parallel()
 	withTwoPayees(t, func(w *countrytest.Country, list []admin.ListedPayment) {
 		w.Must(w.Match(beijing, beijing, entry("1", federation.Region(list[1].Payee), -400_00, list[1].Reference[:12])))
-		w.T.Log(findOpenEntry(w, beijing, "1").Advice[0].Of)
-		takeFirstAdvice(w, beijing, "1")
+		takeAdvice(w, beijing, "1", admin.AsPayment)
 	})
 }
 
@@ -258,19 +271,20 @@ func TestOlderEntryOfSeveralAccountsIsKnown(t *testing.T) {
 	})
 }
 
-// TestTwinOfADecidedReturnIsNoAdvisedReturn (R-34, M-7): a return and its repayment share a day, and the second export
+// TestTwinOfADecidedReturnHasACondition (R-34, M-7): a return and its repayment share a day, and the second export
 // has another column of serial numbers.
-func TestTwinOfADecidedReturnIsNoAdvisedReturn(t *testing.T) {
+func TestTwinOfADecidedReturnHasACondition(t *testing.T) {
 	t.Parallel()
 	withDebt(t, func(w *countrytest.Country, reference string) {
 		w.WantList(fuzhou, "400.00")
 		returnFirstOrder(w, reference)
 		w.WantList(fuzhou, "400.00")
 		w.Must(w.Match(fuzhou, fuzhou, entry("3", beijing, -400_00, reference)))
-		takeFirstAdvice(w, fuzhou, "3")
+		takeAdvice(w, fuzhou, "3", admin.AsPayment)
 		w.Must(w.Match(fuzhou, fuzhou, entry("B1", beijing, -400_00, reference),
 			entry("B2", beijing, 400_00, "退汇"+reference), entry("B3", beijing, -400_00, reference)))
-		w.T.Log(takeFirstAdvice(w, fuzhou, "B2"), w.ReadStatement(fuzhou).NextStep)
+		wantCondition(w, fuzhou, "B2", admin.AsReturn)
+		takeAdvice(w, fuzhou, "B2", admin.AsOther)
 		w.Must(w.Decide(fuzhou, "B1", admin.AsOther))
 		w.Must(w.Decide(fuzhou, "B3", admin.AsOther))
 		w.WantList(fuzhou, "")

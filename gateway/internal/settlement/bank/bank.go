@@ -68,6 +68,7 @@ type Book struct {
 	open      []*ledger.BankEntry            // the oldest first
 	accounts  map[federation.Region][]string // present and former
 	lists     map[string]money.Amount        // what is unpaid of each, by its number
+	listed    map[string]money.Amount        // the total of each
 }
 
 // ReadBook reads no archive. The Book is valid as long as v.

@@ -39,43 +39,14 @@ func (m *matching) concernsClearing(row *bankfile.Entry, e *ledger.BankEntry) bo
 		return false // one of this region's accounts funds another
 	case named && t != nil && m.IsInternal(t) && !m.isAccountOf(m.s.Account, m.in.Self):
 		return false // the other side's view of a transfer with a region that this one has taken over
-	case e.Remark != "" || m.isLabeledReturn(row), !e.Incoming && m.batches[e.Amount]:
+	case e.Remark != "" || m.isLabeledReturn(row):
 		return true
 	}
 	return slices.ContainsFunc(m.byAmount[e.Amount], func(t *ledger.OwnTransfer) bool {
 		mayHaveMoved := max(t.SumSettled(), t.Book.SumOrdered()) > 0 || m.isInDoubt(t)
 		return e.Day >= date.Of(t.Of.At) && (e.Incoming == t.Incoming || mayHaveMoved) &&
-			(m.IsOpen(t) || t.SumByHand() > 0 || !t.IsPayable() || m.isWithPeer(t, e))
+			(m.IsOpen(t) || t.SumByHand() > 0 || !t.IsPayable() || m.isWithPeer(t, e) || m.findRepeatedShare(e, t) > 0)
 	})
-}
-
-// sumBatches returns the amounts with which the bank would debit several orders again, even after they are paid: the
-// totals of the lists and their copies, and the batches that already count.
-func (b *Book) sumBatches() map[money.Amount]bool {
-	lists, batches := map[string][]ledger.BankOrder{}, make(map[money.Amount]bool)
-	for _, t := range b.Transfers {
-		for _, o := range t.Book.Orders {
-			lists[o.List] = append(lists[o.List], o)
-		}
-	}
-	delete(lists, "")
-	for _, orders := range lists {
-		// A later copy has only the orders that were still unpaid, so those with the most prints.
-		slices.SortFunc(orders, func(x, y ledger.BankOrder) int { return y.Prints - x.Prints })
-		sum := orders[0].Amount
-		for i := 1; i < len(orders); i++ {
-			sum += orders[i].Amount
-			if i == len(orders)-1 || orders[i+1].Prints != orders[i].Prints {
-				batches[sum] = true
-			}
-		}
-	}
-	for _, e := range b.naming[""] {
-		if !e.Incoming && e.Transfer != "" {
-			batches[e.Amount] = true
-		}
-	}
-	return batches
 }
 
 // isLabeledReturn reports whether the bank calls a credit a return, and it has a member's account or a known amount.

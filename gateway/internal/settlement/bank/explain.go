@@ -13,21 +13,24 @@ import (
 	"gongji/internal/bilingual"
 )
 
-// label is a word with which banks name the kind of a row. It only orders the advice, and never decides anything.
-type label struct{ word, meaning, suggests string }
+// label is a word with which banks name the kind of a row. It never decides anything.
+type label struct {
+	word, meaning string
+	isReturn      bool
+}
 
 // An entry keeps the first of these words that its remark has. Any other text may name a person.
 var labels = []label{
-	{"退汇手续费", "fee for a return", admin.AsOther},
-	{"退汇", "returned transfer", admin.AsReturn},
-	{"退回", "sent back", ""},
-	{"退票", "rejected payment", admin.AsReturn},
-	{"冲正", "reversal", admin.AsReturn},
-	{"退款", "refund", ""},
-	{"手续费", "fee", admin.AsOther},
-	{"拨款", "funding", admin.AsOther},
-	{"利息", "interest", admin.AsOther},
-	{"批量", "batch", admin.AsPayment},
+	{"退汇手续费", "fee for a return", false},
+	{"退汇", "returned transfer", true},
+	{"退回", "sent back", true},
+	{"退票", "rejected payment", true},
+	{"冲正", "reversal", true},
+	{"退款", "refund", false},
+	{"手续费", "fee", false},
+	{"拨款", "funding", false},
+	{"利息", "interest", false},
+	{"批量", "batch", false},
 }
 
 func lookUpLabel(text string) label {
@@ -92,6 +95,10 @@ func (b *Book) explainEntry(e *ledger.BankEntry) []admin.Words {
 		all = append(all, say("It quotes %s.", "附言含参考码 %s。", e.Remark))
 	}
 	all = append(all, say("¥%s was not counted, because %s.", "¥%s 未计入，因为%s。", e.SumOpen(), ExplainWhy(e.Why)))
+	if slices.ContainsFunc(b.Transfers, func(t *ledger.OwnTransfer) bool { return b.findRepeatedShare(e, t) > 0 }) {
+		all = append(all, say("Its amount is the total of a payment list, a copy or an earlier batch. Ask the bank whether "+
+			"it has paid those orders, perhaps for the second time.", "该金额等于某份付款清单、副本或此前一笔批量扣款的合计。请向银行核实是否支付了这些指令，是否属于重复支付。"))
+	}
 	if twins := b.ListTwins(e); len(twins) > 0 {
 		all = append(all, say("%d entries have this day, amount and reference, such as the one with the serial number %s. "+
 			"Ask the bank how many such rows it has booked. If it has fewer, the rest are from a second download, and are "+
@@ -101,12 +108,15 @@ func (b *Book) explainEntry(e *ledger.BankEntry) []admin.Words {
 	return all
 }
 
-// namePaid says what an entry may pay: the transfers that it names, a list or a transfer with its amount, the only
-// transfer of its account, or else the placeholder TARGET. It is empty if nothing that fits the entry is unsettled.
+// namePaid says what an entry may pay: the transfers that it names, a list or a transfer with its amount, the
+// shares of an earlier batch, the only transfer of its account, or else the placeholder TARGET. It is empty if none fits.
 func (b *Book) namePaid(e *ledger.BankEntry, transfers []*ledger.OwnTransfer) string {
-	var named, fitting []string
+	var named, fitting, repeated []string
 	var placeholder string
 	for _, t := range transfers {
+		if share := b.findRepeatedShare(e, t); share > 0 {
+			repeated = append(repeated, t.Reference+":"+share.String())
+		}
 		switch {
 		case t.Incoming != e.Incoming || !t.IsPayable() || !b.fitsAccount(t, e):
 		case names(e, t) && (e.Transfer != t.Reference || t.Book.SumAllocated() < t.Amount):
@@ -130,7 +140,7 @@ func (b *Book) namePaid(e *ledger.BankEntry, transfers []*ledger.OwnTransfer) st
 	if len(fitting) > 1 {
 		fitting = []string{"TARGET"}
 	}
-	return cmp.Or(strings.Join(named, ","), strings.Join(fitting, ""), placeholder)
+	return cmp.Or(strings.Join(named, ","), strings.Join(fitting, ""), strings.Join(repeated, ","), placeholder)
 }
 
 func (b *Book) adviseReturn(e *ledger.BankEntry, p returnable) admin.BankAdvice {
@@ -152,9 +162,9 @@ func (b *Book) adviseReturn(e *ledger.BankEntry, p returnable) admin.BankAdvice 
 
 // findReturned returns the payment that an entry may return. Its ID is the placeholder ORDER if several fit.
 func (b *Book) findReturned(e *ledger.BankEntry, paid []returnable) (returnable, bool) {
-	isLabeled := lookUpLabel(e.Label).suggests == admin.AsReturn && e.Remark == ""
 	fitting := slices.DeleteFunc(slices.Clone(paid), func(p returnable) bool {
-		return !b.mayReturn(e, p.of) && (!isLabeled || !b.fitsAccount(p.of, e))
+		mayBeUnnamed := e.Remark == "" && (b.isWithPeer(p.of, e) || lookUpLabel(e.Label).isReturn)
+		return !b.fitsAccount(p.of, e) || !names(e, p.of) && !mayBeUnnamed
 	})
 	if len(fitting) == 0 {
 		return returnable{}, false
@@ -166,30 +176,25 @@ func (b *Book) findReturned(e *ledger.BankEntry, paid []returnable) (returnable,
 	return first, true
 }
 
-// advise lists the possible decisions about an open entry, the likeliest first. paid has what the entry can return. A
-// wrong return pays twice, and so does a payment that is taken for other business. In doubt, neither comes first.
+// advise lists the decisions that fit an open entry's direction, account and reference. paid has what the entry can
+// return. The order is always the same, because only the bank knows which one is right. Each states its condition.
 func (b *Book) advise(e *ledger.BankEntry, transfers []*ledger.OwnTransfer, paid []returnable) []admin.BankAdvice {
-	other := []admin.BankAdvice{{As: admin.AsOther, Effect: say(
-		"Choose this for funding, a fee, other business, or a row that was matched before. No transfer changes.",
-		"如为财政拨款、手续费、其他业务或已匹配过的同一笔流水，请选此项。各笔划款均不受影响。")}}
-	var returns, payments []admin.BankAdvice
+	var all []admin.BankAdvice
 	if p, found := b.findReturned(e, paid); found {
-		returns = append(returns, b.adviseReturn(e, p))
+		all = append(all, b.adviseReturn(e, p))
 	}
 	if of := b.namePaid(e, transfers); of != "" {
-		payments = append(payments, admin.BankAdvice{As: admin.AsPayment, Of: of, Effect: say(
+		all = append(all, admin.BankAdvice{As: admin.AsPayment, Of: of, Effect: say(
 			"Choose this if the money really moved between the regions for one or more transfers. It then counts as paid, "+
 				"and the payee must return any excess.",
 			"如该款项确为统筹区之间的一笔或多笔划款，请选此项。该金额将记为已结，多付的部分须由收款方退回。")})
 	}
-	suggested, twins := lookUpLabel(e.Label).suggests, b.ListTwins(e)
-	isMember := b.isAccountOf(e.Account, slices.Collect(maps.Keys(b.accounts))...)
-	isStranger := !isMember && e.Account != ""
-	switch {
-	case e.Why == WhyRest, suggested == admin.AsOther && !isMember,
-		suggested == "" && isStranger && (e.Why == WhyAccount || len(returns) > 0),
-		len(returns) > 0 && len(twins) > 0 && twins[0].Transfer != "":
-		return slices.Concat(other, returns, payments)
+	counted := slices.DeleteFunc(b.ListTwins(e), func(twin *ledger.BankEntry) bool { return twin.Transfer == "" })
+	for i := 0; i < len(all) && len(counted) > 0; i++ {
+		all[i].Effect = say("ONLY if the bank has booked more such rows than the %d that already count. %s",
+			"仅当银行实际记账的笔数多于已计入的 %d 笔时适用。%s", len(counted), bilingual.Text{EN: all[i].Effect.EN, ZH: all[i].Effect.ZH})
 	}
-	return slices.Concat(returns, payments, other)
+	return append(all, admin.BankAdvice{As: admin.AsOther, Effect: say(
+		"Choose this for funding, a fee, other business, or a row that was matched before. No transfer changes.",
+		"如为财政拨款、手续费、其他业务或已匹配过的同一笔流水，请选此项。各笔划款均不受影响。")})
 }

@@ -21,6 +21,9 @@ import (
 // notesMax is how many notes a list's file has. They share one cell.
 const notesMax = 40
 
+// copyTotalsMax is how many totals of earlier copies an order keeps.
+const copyTotalsMax = 8
+
 // PlanList orders what can be paid now, and returns the command that records this. If there is nothing, it returns a
 // copy of the unpaid orders. A list is never both, so that nobody pays a row again by mistake. The command is nil if
 // there is nothing to record.
@@ -37,6 +40,8 @@ type listing struct {
 	list  *admin.PaymentList
 	c     ledger.Instruct
 	total money.Amount
+	// copied has the orders of a copy. They share their memory with those in c.
+	copied []*ledger.BankOrder
 }
 
 // nameList uses the time, because a restore would set back a counter.
@@ -66,6 +71,10 @@ func (l *listing) plan(b *Book) (*ledger.Instruct, error) {
 		}
 	}
 	l.list.Total, l.list.Copy = l.total.String(), l.list.Number == "" && l.total > 0
+	for _, o := range l.copied {
+		latest := o.CopyTotals[max(len(o.CopyTotals)-copyTotalsMax, 0):]
+		o.CopyTotals = ledger.AppendOnce(latest, ledger.CopyTotal{Amount: l.total})
+	}
 	if len(l.c.Transfers) == 0 {
 		return nil, nil //nolint:nilnil // there is nothing to record
 	}
@@ -139,6 +148,7 @@ func (l *listing) addUnpaid(t *ledger.OwnTransfer, reprint bool) {
 		o := &t.Book.Orders[n-1]
 		if reprint && o.List != "" && t.Book.SumPaid(n) == 0 && o.Account == l.findAccount(t.Peer).Number {
 			o.Prints = max(o.Prints, 1) + 1
+			l.copied = append(l.copied, o)
 			l.addRow(t, n)
 			continue
 		}

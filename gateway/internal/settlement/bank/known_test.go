@@ -109,8 +109,7 @@ func (m *month) followAdvice(serial, want string, explanation ...string) {
 	open := m.ReadStatement(fuzhou).Unidentified
 	e := open[slices.IndexFunc(open, func(e admin.BankEntry) bool { return e.Serial == serial })]
 	wantText(m.Country, e.Explanation, explanation...)
-	wantText(m.Country, e.Advice[0].As, want)
-	targets := slices.DeleteFunc([]string{e.Advice[0].Of}, func(of string) bool { return of == "" })
+	targets := slices.DeleteFunc([]string{findAdvice(m.Country, fuzhou, serial, want).Of}, func(of string) bool { return of == "" })
 	m.Must(m.Decide(fuzhou, serial, want, targets...))
 }
 

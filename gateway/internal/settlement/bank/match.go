@@ -38,7 +38,6 @@ type matching struct {
 	s           *bankfile.Statement
 	own, others []federation.Region // own has this region and those that it has taken over
 	byAmount    map[money.Amount][]*ledger.OwnTransfer
-	batches     map[money.Amount]bool
 	beginnings  map[string]bool     // of the transfers' references
 	seen        map[string]int      // the rows by the IDs of their entries
 	loose       []*ledger.BankEntry // the rows so far that count for no transfer
@@ -66,7 +65,7 @@ func (o *Office) PlanMatch(ctx context.Context, s *bankfile.Statement, keep ...i
 func newMatching(k *booking, s *bankfile.Statement) *matching {
 	m := &matching{
 		booking: k, s: s, byAmount: make(map[money.Amount][]*ledger.OwnTransfer), beginnings: map[string]bool{},
-		seen: map[string]int{}, batches: k.sumBatches(),
+		seen: map[string]int{},
 	}
 	for r := range k.accounts {
 		if r == k.in.Self || k.in.Successor(r) == k.in.Self {

@@ -150,12 +150,46 @@ func names(e *ledger.BankEntry, t *ledger.OwnTransfer) bool {
 }
 
 func (b *Book) sumLists() {
-	b.lists = map[string]money.Amount{}
+	b.lists, b.listed = map[string]money.Amount{}, map[string]money.Amount{}
 	for _, t := range b.Transfers {
 		for i, o := range t.Book.Orders {
 			b.lists[o.List] += t.Book.SumUnpaid(i + 1)
+			b.listed[o.List] += o.Amount
 		}
 	}
+}
+
+// repeatDays is how long after an order a debit with only the amount of its batch may be its repetition.
+const repeatDays = 90
+
+// listBatches returns the amounts with which one debit has paid an order, or could pay it: the totals of its list and
+// its copies, and the rows without a reference that count for it.
+func (b *Book) listBatches(t *ledger.OwnTransfer, order int) []money.Amount {
+	o := &t.Book.Orders[order-1]
+	if o.List == "" {
+		return nil
+	}
+	amounts := []money.Amount{b.listed[o.List]}
+	for _, total := range o.CopyTotals {
+		amounts = append(amounts, total.Amount)
+	}
+	for _, a := range t.Book.Allocations {
+		if e := b.entries[a.Entry]; a.Order == order && a.Amount > 0 && e.Remark == "" {
+			amounts = append(amounts, e.Amount)
+		}
+	}
+	return amounts
+}
+
+// findRepeatedShare returns a transfer's part of a batch that a debit without a reference may pay again, or zero.
+func (b *Book) findRepeatedShare(e *ledger.BankEntry, t *ledger.OwnTransfer) money.Amount {
+	for i, o := range t.Book.Orders {
+		isRecent := e.Day >= date.Of(o.At) && e.Day <= date.Of(o.At).AddDays(repeatDays)
+		if !e.Incoming && e.Remark == "" && isRecent && slices.Contains(b.listBatches(t, i+1), e.Amount) {
+			return o.Amount
+		}
+	}
+	return 0
 }
 
 // listAmounts lists the amounts of a transfer, of its rest, of its orders, and of their lists as batches.
@@ -165,6 +199,7 @@ func (b *Book) listAmounts(t *ledger.OwnTransfer) []money.Amount {
 		if amounts = append(amounts, o.Amount, t.Book.SumUnpaid(i+1)); o.List != "" && t.Book.SumUnpaid(i+1) > 0 {
 			amounts = append(amounts, b.lists[o.List])
 		}
+		amounts = append(amounts, b.listBatches(t, i+1)...)
 	}
 	return amounts
 }

@@ -4,6 +4,7 @@ package payer
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -77,6 +78,7 @@ func ImportGrants(x *journal.Tx, now time.Time, c *ledger.ImportGrants) state.Ou
 	out := state.Outcome{Parts: make([]state.Part, len(c.Rows)+len(c.Corrections))}
 	run := &importRun{
 		order: order, id: c.ImportID, by: c.By, approved: c.Approved, rules: rules, planned: map[string]money.Amount{},
+		overQuota: map[string]money.Amount{},
 	}
 	for i := range c.Corrections {
 		out.Parts[len(c.Rows)+i] = correctRow(x, &c.Corrections[i], run)
@@ -85,6 +87,11 @@ func ImportGrants(x *journal.Tx, now time.Time, c *ledger.ImportGrants) state.Ou
 	for i := range c.Rows {
 		out.Parts[i] = importRow(x, &c.Rows[i], run)
 		x.DeliverLocal(now)
+	}
+	for _, payer := range slices.Sorted(maps.Keys(run.overQuota)) {
+		if order != nil && run.overQuota[payer] > 0 {
+			raiseQuotaExcess(x, payer, run.overQuota[payer])
+		}
 	}
 	if run.isReviewed() {
 		advanceCorrection(x, run, out.Parts)
@@ -106,6 +113,7 @@ type importRun struct {
 	applied    int                     // rows that were imported or corrected
 	hasLowered bool                    // a row has replaced what it had left in a quota
 	planned    map[string]money.Amount // what the earlier rows of a dry run would add to each quota
+	overQuota  map[string]money.Amount // by payer, after the latest row, because a later row can undo an excess
 }
 
 func rejectRow(err error) state.Part {

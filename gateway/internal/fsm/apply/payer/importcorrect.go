@@ -58,7 +58,7 @@ func correctRow(x *journal.Tx, in *ledger.RowCorrection, run *importRun) state.P
 	if run.order != nil && !slices.Contains(run.order.Changes, c.Change) && !slices.Contains(run.approved, key) {
 		return rejectRow(refuseUnapproved())
 	}
-	over, overWallet := findGrantExcess(x, c), c.findWalletExcess()
+	over, overpaid := findGrantExcess(x, c)
 	if run.order == nil {
 		return append(over, findQuotaExcess(x, &c.New, c.addedToQuota(), run)...).report()
 	}
@@ -73,7 +73,7 @@ func correctRow(x *journal.Tx, in *ledger.RowCorrection, run *importRun) state.P
 	mark.Revision++
 	x.Store(state.KeyImport, ledger.PartImportedRow+key, mark)
 	over = append(over, findQuotaExcess(x, &c.New, 0, run)...)
-	raiseExcess(x, c, overWallet)
+	raiseExcess(x, mark.GrantID, overpaid)
 	run.applied++
 	attrs := []auditlog.Attr{
 		access.Attr("import", run.id), access.Attr("second", run.order.Second), access.Attr("excess", over.String()),

@@ -9,6 +9,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
@@ -48,9 +49,7 @@ func findQuotaExcess(x *journal.Tx, row *ledger.ImportRow, planned money.Amount,
 	}
 	quota := run.rules.Terms("").Share.Of(money.Amount(c.PayerFacts.Account().InYear(year).Opening))
 	used := AmountUsed(x, ledger.YearUseKey(x.PersonNumber(&c.Payer), year)) + run.planned[payer]
-	if x.Format >= ledger.FormatBills && run.order != nil && used > quota {
-		raiseQuotaExcess(x, x.PersonNumber(&c.Payer), used-quota)
-	}
+	run.overQuota[x.PersonNumber(&c.Payer)] = used - quota
 	return excess{}.with(string(code.AnnualQuota), used-quota)
 }
 
@@ -63,39 +62,84 @@ func (c *correction) addedToQuota() money.Amount {
 	return added + c.addedByWallet(year)
 }
 
-// findGrantExcess is called before a correction is applied. It checks this year and this month.
-func findGrantExcess(x *journal.Tx, c *correction) excess {
-	g, today := c.grant, x.Today()
-	over := excess{}.with("paid_year", sumPaidTwice(x, c))
-	if g == nil {
-		return over
+// listPeriods returns the years and the months that a correction checks. Before FormatBills, they are only the present
+// ones.
+func listPeriods(x *journal.Tx, g *ledger.GrantRecord) ([]int, []int) {
+	first := date.Of(g.CreatedAt)
+	if x.Format < ledger.FormatBills {
+		first = x.Today()
 	}
-	year := AmountUsed(x, ledger.GrantUseKey(g.ID, today.Year()))
-	month := AmountUsed(x, ledger.MonthUseKey(g.ID, ledger.MonthOf(today)))
-	count := func(row *ledger.ImportRow, sign money.Amount) {
-		if row.AsOf.Year() == today.Year() {
-			year += sign * row.UsedYear
-		}
-		if ledger.MonthOf(row.AsOf) == ledger.MonthOf(today) {
-			month += sign * row.UsedMonth
-		}
+	var years, months []int
+	for day := ledger.FindMonth(min(first, x.Today())); day <= x.Today(); day = ledger.FindMonthEnd(day).AddDays(1) {
+		years, months = ledger.AppendOnce(years, day.Year()), append(months, ledger.MonthOf(day))
 	}
-	count(&c.Old, -1)
-	if c.New.Status.Final() {
-		return over.with("status", year)
-	}
-	count(&c.New, 1)
-	t := c.mergeLimits()
-	over = over.with(monthlyLimit, month-cmp.Or(t.MonthlyLimit, month)).with(annualLimit, year-cmp.Or(t.AnnualLimit, year))
-	return over.with("wallet_left", c.findWalletExcess())
+	return years, months
 }
 
-// findWalletExcess is called before a correction is applied.
-func (c *correction) findWalletExcess() money.Amount {
-	if c.continues {
-		return c.grant.Reserve.Overdrawn - c.grant.Reserve.Left - c.addedToWallet()
+// findGrantExcess is called before a correction is applied. It also returns what the gateway has paid under the grant,
+// but would not have paid with the corrected row. What the old system has paid beyond a limit is not its debt.
+func findGrantExcess(x *journal.Tx, c *correction) (excess, money.Amount) {
+	g, over := c.grant, excess{}.with("paid_year", sumPaidTwice(x, c))
+	if g == nil {
+		return over, 0
 	}
-	return cmp.Or(c.replay, new(walletReplay)).excess
+	years, months := listPeriods(x, g)
+	limits := c.findCheckedLimits(x.Format)
+	var paid, overYears, overMonths, overPayments money.Amount
+	for _, year := range years {
+		own := AmountUsed(x, ledger.GrantUseKey(g.ID, year)) - usedInYear(&c.Old, year)
+		paid += own
+		overYears += beyond(own+usedInYear(&c.New, year), limits.AnnualLimit)
+	}
+	if c.New.Status.Final() {
+		return over.with("status", paid), paid
+	}
+	for _, month := range months {
+		own := AmountUsed(x, ledger.MonthUseKey(g.ID, month)) - usedInMonth(&c.Old, month)
+		overMonths += beyond(own+usedInMonth(&c.New, month), limits.MonthlyLimit)
+	}
+	if x.Format >= ledger.FormatBills && limits.PerPaymentLimit != c.Old.Grant.Terms.PerPaymentLimit {
+		for _, h := range listHolds(x, g) {
+			overPayments += beyond(h.Counted, limits.PerPaymentLimit)
+		}
+	}
+	overWallet := cmp.Or(c.replay, new(walletReplay)).excess
+	if c.continues {
+		overWallet = g.Reserve.Overdrawn - g.Reserve.Left - c.addedToWallet()
+	}
+	over = over.with(perPaymentLimit, overPayments).with(monthlyLimit, overMonths).with(annualLimit, overYears)
+	return over.with("wallet_left", overWallet), min(paid, max(overPayments, overMonths, overYears, overWallet))
+}
+
+// findCheckedLimits omits a limit that the payer has set since, because earlier payments were not bound by it.
+func (c *correction) findCheckedLimits(format int) grant.Terms {
+	t, file := c.mergeLimits(), &c.New.Grant.Terms
+	omit := func(limit *money.Amount, stated money.Amount) {
+		if format >= ledger.FormatBills && *limit != stated {
+			*limit = 0
+		}
+	}
+	omit(&t.PerPaymentLimit, file.PerPaymentLimit)
+	omit(&t.MonthlyLimit, file.MonthlyLimit)
+	omit(&t.AnnualLimit, file.AnnualLimit)
+	return t
+}
+
+// beyond takes 0 for no limit.
+func beyond(used, limit money.Amount) money.Amount { return max(used-cmp.Or(limit, used), 0) }
+
+func usedInYear(row *ledger.ImportRow, year int) money.Amount {
+	if row.AsOf.Year() != year {
+		return 0
+	}
+	return row.UsedYear
+}
+
+func usedInMonth(row *ledger.ImportRow, month int) money.Amount {
+	if ledger.MonthOf(row.AsOf) != month {
+		return 0
+	}
+	return row.UsedMonth
 }
 
 // sumPaidTwice returns what this region's mandates have paid for the years that a correction adds as paid.
@@ -123,33 +167,6 @@ func sumPaidThrough(x *journal.Tx, g *ledger.GrantRecord, year int) money.Amount
 	return used
 }
 
-// raiseExcess raises an alarm for what the gateway has paid under a grant, but would not have paid with its corrected
-// row. It is called after the correction, and checks every year and month since the import.
-func raiseExcess(x *journal.Tx, c *correction, wallet money.Amount) {
-	if x.Format < ledger.FormatBills || c.grant == nil {
-		return
-	}
-	g := x.Grants.Get(c.grant.ID)
-	beyond := func(key string, limit money.Amount) money.Amount {
-		used := AmountUsed(x, key)
-		return used.Less(cmp.Or(limit, used))
-	}
-	var paid, overYears, overMonths money.Amount
-	for year := date.YearOf(g.CreatedAt); year <= date.YearOf(x.Now); year++ {
-		paid += sumPaidThrough(x, g, year)
-		overYears += beyond(ledger.GrantUseKey(g.ID, year), g.Terms.AnnualLimit)
-		for month := 1; month <= 12; month++ {
-			overMonths += beyond(ledger.MonthUseKey(g.ID, 100*year+month), g.Terms.MonthlyLimit)
-		}
-	}
-	if !c.New.Status.Final() { // What the old system has paid beyond a limit is not the gateway's debt.
-		paid = min(paid, max(overYears, overMonths, wallet))
-	}
-	if paid > 0 {
-		x.RaiseMoneyAlarm(ledger.AlarmCorrectionExcess, g.ID, "", paid)
-	}
-}
-
 // raiseQuotaExcess names the payer's grant under which the gateway has paid most this year, if it has paid anything.
 func raiseQuotaExcess(x *journal.Tx, payer string, over money.Amount) {
 	var all, most money.Amount
@@ -161,8 +178,12 @@ func raiseQuotaExcess(x *journal.Tx, payer string, over money.Amount) {
 			most, named = paid, id
 		}
 	}
-	if all > 0 {
-		x.RaiseMoneyAlarm(ledger.AlarmCorrectionExcess, named, "", min(all, over))
+	raiseExcess(x, named, min(all, over))
+}
+
+func raiseExcess(x *journal.Tx, grantID string, amount money.Amount) {
+	if x.Format >= ledger.FormatBills && amount > 0 {
+		x.RaiseMoneyAlarm(ledger.AlarmCorrectionExcess, grantID, "", amount)
 	}
 }
 
