@@ -20,6 +20,7 @@ import (
 
 	wire "gongji/gateway/client/admin"
 	"gongji/gateway/internal/ops/admin"
+	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/trust"
 )
@@ -98,7 +99,7 @@ func (n *Node) watchCertificateFiles() func() []trust.Expiry {
 	return func() []trust.Expiry {
 		var out []trust.Expiry
 		read := cached.Get()
-		for _, setting := range slices.Sorted(maps.Keys(read)) {
+		for _, setting := range lists.Keys(read) {
 			out = append(out, n.listFileExpiries(setting, read[setting], n.deps.Clock())...)
 		}
 		return out

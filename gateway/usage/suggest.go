@@ -4,12 +4,12 @@ package usage
 
 import (
 	"cmp"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
+	"gongji/gateway/internal/support/lists"
 )
 
 // unknownFlag matches kong's error, whose type is not exported. kong's own suggestion may name hidden flags.
@@ -142,7 +142,7 @@ func findClosest(word string, forms map[string]string) []string {
 		best = 1
 	}
 	var found []string
-	for _, name := range slices.Sorted(maps.Keys(forms)) {
+	for _, name := range lists.Keys(forms) {
 		edits := countEdits(word, name)
 		if len(word) > 1 && strings.HasPrefix(name, word) {
 			edits = min(edits, 1)

@@ -6,18 +6,17 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"maps"
 	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/settlement/clearing"
+	"gongji/gateway/internal/support/lists"
 )
 
 // ClearingCommands are the commands about the monthly clearing.
@@ -69,7 +68,7 @@ func printClearing(ctx context.Context, p *cli.Program, r *statementFlags, metho
 	if err != nil {
 		return err
 	}
-	for _, region := range slices.Sorted(maps.Keys(s.LeftOut)) {
+	for _, region := range lists.Keys(s.LeftOut) {
 		p.Warn("%s: %s\n", region, p.Err.SayBoth(s.LeftOut[region]))
 		err = cli.RefuseWith("some regions were left out: see the reasons above", "部分统筹区未纳入清算：原因见上")
 	}

@@ -5,9 +5,7 @@ package accounts
 import (
 	"context"
 	"errors"
-	"maps"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,6 +16,7 @@ import (
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/grantimport"
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -127,7 +126,7 @@ func (i *grantsImport) checkTotals(p *cli.Program, sum *ledger.ImportTotals) err
 		err = errors.Join(err, p.Print("%s: %s\n", p.Out.SayPair(t.name, t.zh), t.value))
 		names, values[t.name] = append(names, t.name), t.value
 	}
-	for _, name := range slices.Sorted(maps.Keys(i.Expect)) {
+	for _, name := range lists.Keys(i.Expect) {
 		switch got, want := values[name], i.Expect[name]; {
 		case got == "" || !totalForm.MatchString(want):
 			return cli.UsageErrorf("--expect: write numbers, as in rows=120,wallet_left=300.75, for any of these names: %s",

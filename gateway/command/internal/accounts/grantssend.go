@@ -27,6 +27,7 @@ import (
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/grantimport"
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -177,7 +178,7 @@ func (s *grantSender) sendParts(ctx context.Context) error {
 	defer bar.End()
 	for _, at := range due {
 		maps.DeleteFunc(failedAt, func(_ string, t time.Time) bool { return time.Since(t) > skipTime })
-		unavailable, err := s.sendPart(ctx, at, slices.Sorted(maps.Keys(failedAt)))
+		unavailable, err := s.sendPart(ctx, at, lists.Keys(failedAt))
 		if err != nil {
 			return err
 		}

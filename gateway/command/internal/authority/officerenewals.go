@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 	"gongji/gateway/internal/cluster/upkeep"
 	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/lists"
 )
 
 const (
@@ -158,7 +158,7 @@ func (r *renewals) withdraw(m *federation.Member, start time.Time) error {
 }
 
 func (r *renewals) applyVetoes(m *federation.Member) error {
-	for _, id := range slices.Sorted(maps.Keys(r.store.of(m.Code).Vetoes)) {
+	for _, id := range lists.Keys(r.store.of(m.Code).Vetoes) {
 		k, listed := findKey(*m, id)
 		switch _, vetoed := r.findVeto(m, id); {
 		case !listed || !vetoed || k.Revoked:

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 	"gongji/gateway/command/internal/kafkacmd"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/lists"
 	trusted "gongji/gateway/trust"
 )
 
@@ -184,7 +184,7 @@ func (r *renewals) judgeMembers() []finding.Finding {
 		}
 		releases[report.Release] = append(releases[report.Release], code)
 	}
-	for _, release := range slices.Sorted(maps.Keys(releases)) {
+	for _, release := range lists.Keys(releases) {
 		all = append(all, finding.Pass("members with this release", "运行该版本的成员").
 			Show(fmt.Sprintf("%q: %s", release, joinSome(releases[release]))))
 	}

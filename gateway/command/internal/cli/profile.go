@@ -5,13 +5,12 @@ package cli
 import (
 	"cmp"
 	"context"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
+	"gongji/gateway/internal/support/lists"
 )
 
 // Environment variables.
@@ -229,7 +228,7 @@ func (p *Program) LoadProfileFor(r *Remote, address, source string) (Connection,
 	c, ok := file.Profiles[r.Profile]
 	if !ok {
 		return c, UsageErrorf("%s has no profile %q: choose one of [%s] / %[1]s 中没有连接配置 %[2]q：请从 [%[3]s] 中选择",
-			path, r.Profile, strings.Join(slices.Sorted(maps.Keys(file.Profiles)), ", "))
+			path, r.Profile, strings.Join(lists.Keys(file.Profiles), ", "))
 	}
 	p.resolvePaths(&c, path)
 	if address != "" && !isSameNode(address, c.Admin) && (c.CA == "" || !isHTTPS(address)) {

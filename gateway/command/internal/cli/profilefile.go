@@ -9,15 +9,14 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 
 	"go.yaml.in/yaml/v3"
 
+	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/internal/bilingual"
 )
@@ -84,7 +83,7 @@ func readProfiles(path string) (profileFile, error) {
 			"default, profiles (admin, ca, tls_cert, tls_key, session, name, key, key_passphrase_file, passphrase_file, "+
 			"certificate, signer)", path, ExplainYAML(err))
 	}
-	for _, name := range slices.Sorted(maps.Keys(file.Profiles)) {
+	for _, name := range lists.Keys(file.Profiles) {
 		if err = CheckProfile(path, name, file.Profiles[name]); err != nil {
 			return file, err
 		}

@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,6 +16,7 @@ import (
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/internal/support/lists"
 )
 
 type certImport struct {
@@ -85,7 +85,7 @@ func (c *certImport) writeCertificates(p *cli.Program, d *cert.Delivery) error {
 	if err := os.MkdirAll(c.Out, 0o750); err != nil {
 		return err
 	}
-	for _, name := range slices.Sorted(maps.Keys(files)) {
+	for _, name := range lists.Keys(files) {
 		path := filepath.Join(c.Out, name)
 		old, _ := readOneBlock(path, PEMCertificate) // only the same certificate is replaced
 		if err := writePEM(p, path, PEMCertificate, files[name], bytes.Equal(old, files[name])); err != nil {

@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"maps"
 	"math/big"
 	"path/filepath"
 	"slices"
@@ -20,6 +19,7 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/internal/support/lists"
 )
 
 // CertRoot is the command gateway cert root.
@@ -252,7 +252,7 @@ func reasonCodes() map[string]int {
 }
 
 // ReasonNames returns the reasons for a revocation that the command line accepts.
-func ReasonNames() string { return strings.Join(slices.Sorted(maps.Keys(reasonCodes())), ", ") }
+func ReasonNames() string { return strings.Join(lists.Keys(reasonCodes()), ", ") }
 
 // Run adds one certificate to the list. The directory must revoke the key, too: that is what the nodes check.
 func (c *certRevoke) Run(ctx context.Context, p *cli.Program) error {

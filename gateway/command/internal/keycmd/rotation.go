@@ -3,13 +3,12 @@ package keycmd
 import (
 	"context"
 	"errors"
-	"maps"
 	"net/http"
-	"slices"
 	"strings"
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/internal/support/lists"
 )
 
 // RotationCommands are the commands about the rotation of a running region's keys at rest.
@@ -24,7 +23,7 @@ func callRotation(ctx context.Context, p *cli.Program, r cli.Remote, method, pat
 	if err != nil {
 		return err
 	}
-	for _, use := range slices.Sorted(maps.Keys(s.InForce)) {
+	for _, use := range lists.Keys(s.InForce) {
 		err = errors.Join(err, p.Print("in force %s: %s\n", use, s.InForce[use]))
 	}
 	if x := s.Rotation; x != nil {

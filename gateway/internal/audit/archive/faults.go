@@ -44,7 +44,7 @@ func (d *Faults) addSuspect(name string) {
 func (d *Faults) listSuspects() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.Sorted(maps.Keys(d.suspects))
+	return lists.Keys(d.suspects)
 }
 
 // recordCheck stores the result of a check that has examined the given suspects.

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -133,7 +132,7 @@ func (s *paymentSeries) updateIndexes(
 		months[monthIndexName(a)] = append(months[monthIndexName(a)], a)
 	}
 	var blocking []string
-	for _, name := range slices.Backward(slices.Sorted(maps.Keys(months))) {
+	for _, name := range slices.Backward(lists.Keys(months)) {
 		files, err := s.updateIndex(ctx, root, name, months[name], func(a *ledger.PaymentArchive) bool {
 			return present[PaymentsName(a.No)] || a.No <= c.offloaded && s.fetchOffloaded(a) == nil
 		})

@@ -15,6 +15,7 @@ import (
 
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -32,7 +33,7 @@ func (t *Target) listCopies(ctx context.Context, name string) (map[string]int64,
 func (t *Target) FetchArchive(ctx context.Context, name string, take func(write func(io.Writer) error) error) error {
 	return t.runDetached(ctx, func() error {
 		sizes, err := t.listCopies(ctx, name)
-		for _, key := range slices.Sorted(maps.Keys(sizes)) {
+		for _, key := range lists.Keys(sizes) {
 			if err = take(func(out io.Writer) error { return t.store.getFile(ctx, key, out, sizes[key]) }); err == nil {
 				return nil
 			}

@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +18,7 @@ import (
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/internal/bilingual"
 )
@@ -47,7 +47,7 @@ func (t *Target) FindDeletion(
 ) (*archive.DeletionOrder, error) {
 	return callDetached(ctx, t, func() (*archive.DeletionOrder, error) {
 		sizes, err := t.listFolder(ctx, deletionsFolder)
-		keys := slices.Sorted(maps.Keys(sizes))
+		keys := lists.Keys(sizes)
 		for _, key := range slices.Backward(keys[max(len(keys)-deletionsRead, 0):]) {
 			var text bytes.Buffer
 			if err = t.store.getFile(ctx, key, &text, textfile.SmallMax); ignoreMissing(err) != nil {
@@ -182,7 +182,7 @@ func (t *Target) deleteArchives(ctx context.Context, o *archive.DeletionOrder) (
 }
 
 func selectExpired(sizes map[string]int64, o *archive.DeletionOrder) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(sizes)), func(key string) bool {
+	return slices.DeleteFunc(lists.Keys(sizes), func(key string) bool {
 		return !archive.IsDeleted(strings.TrimPrefix(key, archivesFolder+"/"), o.Marks())
 	})
 }

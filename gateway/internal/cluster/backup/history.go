@@ -7,13 +7,13 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strconv"
 
 	"gongji/adapters"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -40,7 +40,7 @@ var _ adapters.Fence = (*Target)(nil)
 func (t *Target) listGenerations(ctx context.Context) ([]adapters.Generation, error) {
 	sizes, err := t.listFolder(ctx, generationsFolder)
 	var all []adapters.Generation
-	for _, key := range slices.Sorted(maps.Keys(sizes)) {
+	for _, key := range lists.Keys(sizes) {
 		parts := generationPattern.FindStringSubmatch(key)
 		if parts == nil {
 			continue

@@ -6,10 +6,10 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -29,7 +29,7 @@ var ErrNoKit = bilingual.Errorf(
 func (t *Target) ListKits(ctx context.Context) ([]string, error) {
 	return callDetached(ctx, t, func() ([]string, error) {
 		sizes, err := t.listFolder(ctx, kitsFolder)
-		names := slices.DeleteFunc(slices.Sorted(maps.Keys(sizes)), func(n string) bool { return !kitPattern.MatchString(n) })
+		names := slices.DeleteFunc(lists.Keys(sizes), func(n string) bool { return !kitPattern.MatchString(n) })
 		slices.Reverse(names)
 		return names, err
 	})

@@ -20,6 +20,7 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -301,8 +302,8 @@ func (t *Target) removeUnused(ctx context.Context, keys []string, oldest *Manife
 	if err != nil {
 		return err
 	}
-	versions := slices.Sorted(maps.Keys(directories))
-	keys = slices.Concat(keys, slices.Sorted(maps.Keys(segments)), versions[:max(len(versions)-directoriesKept, 0)])
+	versions := lists.Keys(directories)
+	keys = slices.Concat(keys, lists.Keys(segments), versions[:max(len(versions)-directoriesKept, 0)])
 	for _, key := range keys {
 		kept := slices.ContainsFunc(unchecked, func(s span) bool { return s.hasSegment(key) })
 		if kept || !removablePattern.MatchString(key) {

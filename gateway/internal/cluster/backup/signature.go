@@ -13,7 +13,6 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
-	"maps"
 	"path"
 	"path/filepath"
 	"slices"
@@ -24,6 +23,7 @@ import (
 	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/internal/bilingual"
 )
@@ -265,7 +265,7 @@ func (t *Target) readDirectories(ctx context.Context, inSnapshot []byte) ([]*fed
 		return nil, err
 	}
 	all := append(slices.Clone(t.Trust.Directories), inSnapshot)
-	keys := slices.Sorted(maps.Keys(sizes))
+	keys := lists.Keys(sizes)
 	for _, key := range keys[max(len(keys)-directoriesKept, 0):] {
 		var text bytes.Buffer
 		if err = t.store.getFile(ctx, key, &text, federation.DirectoryMax); ignoreMissing(err) != nil {

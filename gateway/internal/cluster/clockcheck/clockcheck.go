@@ -6,8 +6,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"maps"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,6 +17,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/threshold"
 )
 
@@ -82,7 +81,7 @@ func (s *survey) count() tally {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := tally{heard: len(s.ahead), waited: time.Since(s.since)}
-	for _, witness := range slices.Sorted(maps.Keys(s.ahead)) {
+	for _, witness := range lists.Keys(s.ahead) {
 		switch by := s.ahead[witness]; {
 		case by > Tolerance:
 			t.ahead++

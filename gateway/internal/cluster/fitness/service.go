@@ -3,13 +3,13 @@ package fitness
 // This file finds the paths that a command can use, but that systemd hides from the packaged service.
 
 import (
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 
 	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/lists"
 )
 
 var (
@@ -32,7 +32,7 @@ func IsServiceConfig(root, configFile string) bool {
 func (c Machine) CheckServicePaths() {
 	all := ListSettings(c.Config)
 	all["keys.module"] = c.Config.Keys.Socket()
-	for _, key := range slices.Sorted(maps.Keys(all)) {
+	for _, key := range lists.Keys(all) {
 		if pathKey.MatchString(key) && isHidden(filepath.Clean(all[key])) {
 			c.Report("files", finding.Warn("the systemd service cannot see this path", "systemd 服务看不到该路径").
 				Show(key+": "+all[key]).Fix(

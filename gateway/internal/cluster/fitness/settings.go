@@ -60,7 +60,7 @@ func ListShared(c config.Config) Settings {
 // does not have.
 func (s Settings) Compare(others []Settings) finding.Finding {
 	var keys []string
-	for _, key := range slices.Sorted(maps.Keys(s)) {
+	for _, key := range lists.Keys(s) {
 		lead := 1
 		for _, other := range others {
 			if value, known := other[key]; value == s[key] {

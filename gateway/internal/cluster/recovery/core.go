@@ -26,6 +26,7 @@ import (
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/record"
 )
 
@@ -94,7 +95,7 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 	if err = r.Log.ReadStale(func(s consensus.Reader) error { return c.selectRefs(r.Ledger.View(s)) }); err != nil {
 		return err
 	}
-	for refs := range slices.Chunk(slices.Sorted(maps.Keys(c.refs)), pageMax) {
+	for refs := range slices.Chunk(lists.Keys(c.refs), pageMax) {
 		if err = c.readStatuses(ctx, refs); err != nil {
 			return err
 		}
@@ -236,7 +237,7 @@ func (c *coreReading) addOpenHolds(v ledger.View, page []adapters.OpenHold) erro
 		}
 	}
 	var same ledger.Rebuild
-	for _, id := range slices.Sorted(maps.Keys(wallets)) {
+	for _, id := range lists.Keys(wallets) {
 		cover, err := v.Cover(id)
 		if err != nil {
 			return err
@@ -382,7 +383,7 @@ func (c *coreReading) addCoverHold(grantID string, number int, status adapters.H
 // releaseOrphans releases the backing holds of lost wallets, because no payment can draw from them. The ledger repeats
 // the releases that fail, so that one failing account does not keep the whole region in recovery.
 func (c *coreReading) releaseOrphans(ctx context.Context) error {
-	for _, grantID := range slices.Sorted(maps.Keys(c.unreleased)) {
+	for _, grantID := range lists.Keys(c.unreleased) {
 		var left []ledger.CoverHold
 		for _, h := range c.unreleased[grantID] {
 			ref := ledger.FormatReserveRef(grantID, h.Number)

@@ -9,13 +9,13 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"slices"
 	"time"
 
 	"gongji/crypto"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 // destroyEvery is how often a node looks for keys that have come back, or that it could not destroy.
@@ -35,7 +35,7 @@ func (r *Rotator) runOrders(ctx context.Context, gone map[string]*ledger.KeyDest
 		r.ordersSeen, r.ordersSeenAt = len(gone), now
 		failed = r.destroyKeys(ctx, gone)
 	}
-	for _, id := range slices.Sorted(maps.Keys(r.unreported)) {
+	for _, id := range lists.Keys(r.unreported) {
 		if err := r.reportDestruction(ctx, id); err != nil {
 			return errors.Join(failed, err)
 		}
@@ -53,7 +53,7 @@ func (r *Rotator) destroyKeys(ctx context.Context, gone map[string]*ledger.KeyDe
 		return err
 	}
 	waits := 0
-	for _, id := range slices.Sorted(maps.Keys(gone)) {
+	for _, id := range lists.Keys(gone) {
 		d := cmp.Or(r.unreported[id], &destruction{})
 		has, wasGone := slices.Contains(here, id), gone[id].ResultAt(r.Node).IsGone()
 		if !has && (d.result.IsGone() || wasGone && !d.wasFound) {

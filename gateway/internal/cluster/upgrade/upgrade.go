@@ -10,7 +10,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +18,7 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 const (
@@ -106,7 +106,7 @@ func (u *Upgrader) askMembers(ctx context.Context, began time.Time) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.waiting = nil
-	for _, id := range slices.Sorted(maps.Keys(announced)) {
+	for _, id := range lists.Keys(announced) {
 		version := announced[id]
 		if version >= ledger.FormatNewest || version == 0 && slices.Contains(u.Without, id) {
 			continue

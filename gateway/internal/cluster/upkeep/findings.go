@@ -5,7 +5,6 @@ package upkeep
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/telemetry"
 )
 
@@ -102,7 +102,7 @@ var advice = map[string]finding.Finding{
 }
 
 // ListTroubles returns the values of the metric's label.
-func ListTroubles() []string { return slices.Sorted(maps.Keys(advice)) }
+func ListTroubles() []string { return lists.Keys(advice) }
 
 // findTroubles returns the details of each trouble. It contacts nobody.
 func (k *Keeper) findTroubles() map[string]string {

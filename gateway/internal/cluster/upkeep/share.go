@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -22,6 +21,7 @@ import (
 	"gongji/gateway/internal/cluster/rotate"
 	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -50,7 +50,7 @@ type question struct {
 // keySet has the IDs of keys, each with its public half or nil.
 type keySet map[string][]byte
 
-func (s keySet) ids() []string { return slices.Sorted(maps.Keys(s)) }
+func (s keySet) ids() []string { return lists.Keys(s) }
 
 func (s keySet) has(id string, public []byte) bool {
 	own, found := s[id]

@@ -13,6 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -119,17 +120,17 @@ func (m *Mapping) Decisions() []Decision {
 		all = append(all, Decision{Section: StatedUnits, Value: unit})
 	}
 	add := func(section, column string, entries map[string]string) {
-		for _, key := range slices.Sorted(maps.Keys(entries)) {
+		for _, key := range lists.Keys(entries) {
 			all = append(all, Decision{section, column, key, entries[key]})
 		}
 	}
 	add(Sheets, "", m.Sheets)
 	add(Columns, "", m.Columns)
 	add(Notes, "", m.Notes)
-	for _, column := range slices.Sorted(maps.Keys(m.Values)) {
+	for _, column := range lists.Keys(m.Values) {
 		add(Values, column, m.Values[column])
 	}
-	for _, column := range slices.Sorted(maps.Keys(m.Seen)) {
+	for _, column := range lists.Keys(m.Seen) {
 		for _, key := range m.Seen[column] {
 			all = append(all, Decision{Section: Seen, Column: column, Key: key})
 		}

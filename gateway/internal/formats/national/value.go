@@ -8,8 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -172,7 +170,7 @@ func appendValue(dst []byte, v any) []byte {
 		return append(dst, ']')
 	case Object:
 		dst = append(dst, '{')
-		for i, k := range slices.Sorted(maps.Keys(x)) {
+		for i, k := range lists.Keys(x) {
 			if i > 0 {
 				dst = append(dst, ',')
 			}

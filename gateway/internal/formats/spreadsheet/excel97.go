@@ -7,10 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 
 	"gongji/gateway/internal/formats/spreadsheet/biff"
+	"gongji/gateway/internal/support/lists"
 )
 
 type binaryBook struct {
@@ -100,7 +99,7 @@ func copyExtras(from *biff.Sheet, to *extras) error {
 
 func (b *binaryBook) copyRows(from *biff.Sheet, to *storedSheet) error {
 	var cells []placedCell
-	number, commented := 0, slices.Sorted(maps.Keys(to.comments))
+	number, commented := 0, lists.Keys(to.comments)
 	// moveTo adds the current row, and the rows before the next one that have nothing but a comment.
 	moveTo := func(next int) error {
 		err := to.addRow(number, from.IsHiddenRow(number-1), cells)

@@ -14,6 +14,7 @@ import (
 
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/mapping"
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -300,7 +301,7 @@ func (t *Table) checkColumn(c *column) {
 		return
 	}
 	c.isStatus = true
-	for _, key := range slices.Sorted(maps.Keys(c.seen)) {
+	for _, key := range lists.Keys(c.seen) {
 		t.report(l.refuseValue(c, c.seen[key], key, "", markedReason()))
 	}
 	c.seen = nil

@@ -7,7 +7,6 @@ package ledger
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/lists"
 )
 
 // StampDigits is how many hexadecimal digits of microseconds a movement's key begins with.
@@ -169,7 +169,7 @@ func (v View) StatementForBeneficiary(who Tokens, home string, grants []string, 
 	}
 	var all []StatementLine
 	next := ""
-	for _, account := range slices.Sorted(maps.Keys(accounts)) {
+	for _, account := range lists.Keys(accounts) {
 		one := q
 		one.Account, one.Grants = account, accounts[account]
 		lines, more, err := v.Statement(one)

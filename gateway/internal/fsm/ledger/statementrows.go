@@ -15,6 +15,7 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/lists"
 )
 
 // Bounds of a statement in rows.
@@ -74,7 +75,7 @@ type rowScan struct {
 // the query must be narrowed.
 func (v View) StatementRows(grants map[string]map[string]bool, q StatementQuery) ([]*StatementRow, bool, error) {
 	s := &rowScan{View: v, q: q, rows: map[string]*StatementRow{}}
-	for _, account := range slices.Sorted(maps.Keys(grants)) {
+	for _, account := range lists.Keys(grants) {
 		if err := cmp.Or(s.addPayments(account, grants[account]), s.addWallets(account, grants[account])); err != nil {
 			return nil, false, err
 		}

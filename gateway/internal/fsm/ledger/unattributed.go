@@ -4,13 +4,13 @@ package ledger
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"slices"
 	"time"
 
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/lists"
 )
 
 // The clues by which unattributed holds are indexed.
@@ -122,7 +122,7 @@ func (v View) ListDoubtfulHolds(payer string, created time.Time, ids ...string) 
 		onlyEarlier[id] = false
 	}
 	var list []*HoldRecord
-	for _, id := range slices.Sorted(maps.Keys(onlyEarlier)) {
+	for _, id := range lists.Keys(onlyEarlier) {
 		h, unread := v.Hold(id)
 		if unread != nil {
 			return nil, unread

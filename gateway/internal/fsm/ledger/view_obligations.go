@@ -5,8 +5,6 @@ package ledger
 import (
 	"cmp"
 	"encoding/hex"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +15,7 @@ import (
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/record"
 )
 
@@ -284,7 +283,7 @@ func (s *obligationScan) addUnfinished(after string) error {
 		},
 		Returns: func(r *ReturnRecord) bool { return add(r.Origin, true, returnObligation(r)) },
 	})
-	for _, key := range slices.Sorted(maps.Keys(found)) {
+	for _, key := range lists.Keys(found) {
 		if s.out, s.last = append(s.out, found[key]), key; s.isFull() {
 			break
 		}

@@ -21,7 +21,6 @@ import (
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/ops/approval"
@@ -264,7 +263,7 @@ func (s *Server) showAct(w http.ResponseWriter, q *http.Request) (any, error) {
 
 // findAct returns the record of the act that the path names, or nil.
 func (s *Server) findAct(q *http.Request) (*access.ActRecord, error) {
-	return leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) (*access.ActRecord, error) {
+	return readView(q.Context(), s, func(v ledger.View) (*access.ActRecord, error) {
 		return v.Act(q.PathValue("id"))
 	})
 }
@@ -272,7 +271,7 @@ func (s *Server) findAct(q *http.Request) (*access.ActRecord, error) {
 // readAct returns the act that the path names, with at most so many bytes of its body.
 func (s *Server) readAct(q *http.Request, most int) (admin.Act, error) {
 	who := callerOf(q.Context())
-	return leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) (admin.Act, error) {
+	return readView(q.Context(), s, func(v ledger.View) (admin.Act, error) {
 		a, err := v.Act(q.PathValue("id"))
 		if err != nil || a == nil {
 			return admin.Act{}, cmp.Or(err, refuse(code.NotFound))

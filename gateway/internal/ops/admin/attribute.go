@@ -11,7 +11,6 @@ import (
 	"gongji/adapters"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -62,7 +61,7 @@ func (s *Server) attributeHolds(w http.ResponseWriter, q *http.Request) (*change
 // checkAttribution rejects the grant of another account, if the core system can tell. It replaces a lost grant ID, so
 // that the second operator approves the grant that gets the hold.
 func (s *Server) checkAttribution(ctx context.Context, c *ledger.AttributeHold) error {
-	payer, err := leader.ReadState(ctx, s.Log, s.Ledger, func(v ledger.View) (*ledger.PersonRecord, error) {
+	payer, err := readView(ctx, s, func(v ledger.View) (*ledger.PersonRecord, error) {
 		current, failed := v.CurrentGrantID(c.GrantID)
 		if failed != nil {
 			return nil, failed

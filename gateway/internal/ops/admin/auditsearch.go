@@ -16,7 +16,6 @@ import (
 	"gongji/gateway/internal/audit/auditwriter"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/auditlog"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/search"
 )
@@ -94,7 +93,7 @@ func (s *Server) searchAuditLog(w http.ResponseWriter, q *http.Request) (any, er
 	if err != nil {
 		return nil, err
 	}
-	page, err := leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) (admin.AuditLines, error) {
+	page, err := readView(q.Context(), s, func(v ledger.View) (admin.AuditLines, error) {
 		return f.readPage(v, in.From, in.Newest)
 	})
 	for i := 0; in.Describe && i < len(page.Lines); i++ {

@@ -13,7 +13,7 @@ import (
 // read, nothing is posted.
 func (s *Server) recallEntries(ctx context.Context, c *ledger.PostEntries) error {
 	var err error
-	if c.Drops, err = leader.ReadState(ctx, s.Log, s.Ledger, ledger.View.EntryDrops); err != nil || c.Drops == 0 {
+	if c.Drops, err = readView(ctx, s, ledger.View.EntryDrops); err != nil || c.Drops == 0 {
 		return err
 	}
 	ctx = leader.ShareReads(ctx)

@@ -20,7 +20,6 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/grantimport"
 	"gongji/gateway/internal/support/record"
@@ -77,7 +76,7 @@ func (s *Server) requestImport(w http.ResponseWriter, q *http.Request) (any, err
 }
 
 func (s *Server) findImport(ctx context.Context, id string) (*ledger.ImportRecord, error) {
-	return leader.ReadState(ctx, s.Log, s.Ledger, func(v ledger.View) (*ledger.ImportRecord, error) {
+	return readView(ctx, s, func(v ledger.View) (*ledger.ImportRecord, error) {
 		return v.Import(id)
 	})
 }

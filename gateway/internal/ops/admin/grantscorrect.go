@@ -14,7 +14,6 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/bookentry"
 	"gongji/gateway/internal/ops/grantimport"
@@ -177,7 +176,7 @@ func (s *Server) selectApproved(approved *ledger.ApproveImport, in *admin.GrantR
 
 // listImported returns a page of the imported grants that are in force, so that a correction can name those it lacks.
 func (s *Server) listImported(_ http.ResponseWriter, q *http.Request) (any, error) {
-	return leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) (admin.ImportedGrants, error) {
+	return readView(q.Context(), s, func(v ledger.View) (admin.ImportedGrants, error) {
 		return grantimport.ListImported(v, q.URL.Query().Get("after"), importedPageMax, s.Now())
 	})
 }

@@ -321,7 +321,7 @@ func (s *Server) applyChange(ctx context.Context, c *change) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return leader.ReadState(ctx, s.Log, s.Ledger, func(v ledger.View) (any, error) {
+	return readView(ctx, s, func(v ledger.View) (any, error) {
 		return s.answerTo(v, c.command, out)
 	})
 }

@@ -6,7 +6,6 @@ package admin
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 const (
@@ -225,7 +225,7 @@ func (p *institutionPlan) compare(stored, wanted *policy.Designation) {
 // finish plans the entries that the table does not have, and completes the counts.
 func (p *institutionPlan) finish(unknown map[string]*policy.Designation, rules *policy.Rules) {
 	p.Absent, p.StillInRules = []string{}, []string{}
-	for _, id := range slices.Sorted(maps.Keys(unknown)) {
+	for _, id := range lists.Keys(unknown) {
 		d := unknown[id]
 		if d == nil {
 			p.Absent = append(p.Absent, id)

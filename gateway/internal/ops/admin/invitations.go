@@ -23,7 +23,6 @@ import (
 	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/formats/tlsca"
 	"gongji/gateway/internal/fsm/access"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/internal/bilingual"
@@ -96,7 +95,7 @@ func (s *Server) inviteMember(w http.ResponseWriter, q *http.Request) (any, erro
 }
 
 func (s *Server) readUpkeep(ctx context.Context) (*access.UpkeepRecord, error) {
-	u, err := leader.ReadState(ctx, s.Log, s.Ledger, ledger.View.Upkeep)
+	u, err := readView(ctx, s, ledger.View.Upkeep)
 	return cmp.Or(u, &access.UpkeepRecord{}), err
 }
 
@@ -137,7 +136,7 @@ func (s *Server) joinMember(w http.ResponseWriter, q *http.Request) (any, error)
 	if err != nil {
 		return nil, err
 	}
-	change, err := leader.ReadState(q.Context(), s.Log, s.Ledger, ledger.View.MembersChange)
+	change, err := readView(q.Context(), s, ledger.View.MembersChange)
 	if err != nil || !change.IsOpen() || change.Number != invited.Change {
 		return setup.JoinAnswer{Waiting: bilingual.Format(
 			"Two security officers must approve this node with gateway members add or replace, and its fingerprint.",

@@ -6,7 +6,6 @@ package admin
 import (
 	"errors"
 	"log/slog"
-	"maps"
 	"net/http"
 	"slices"
 
@@ -15,8 +14,8 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/cluster/rotate"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -41,7 +40,7 @@ func (s *Server) listKeys(http.ResponseWriter, *http.Request) (any, error) {
 // listNodeKeys lists the signing and encryption keys of every member.
 func (s *Server) listNodeKeys(_ http.ResponseWriter, q *http.Request) (any, error) {
 	// An up-to-date read shows that this node knows all members.
-	if _, err := leader.ReadState(q.Context(), s.Log, s.Ledger, ledger.View.Keys); err != nil {
+	if _, err := readView(q.Context(), s, ledger.View.Keys); err != nil {
 		return nil, err
 	}
 	return s.NodeKeys(q.Context()), nil
@@ -161,12 +160,12 @@ func (s *Server) destructionOf(d *ledger.KeyDestruction) admin.Destruction {
 
 // listDestructions lists the destructions that were ordered, and which nodes have carried them out.
 func (s *Server) listDestructions(_ http.ResponseWriter, q *http.Request) (any, error) {
-	all, err := leader.ReadState(q.Context(), s.Log, s.Ledger, ledger.View.Destructions)
+	all, err := readView(q.Context(), s, ledger.View.Destructions)
 	if err != nil {
 		return nil, err
 	}
 	out := admin.Destructions{Destroyed: []admin.Destruction{}}
-	for _, id := range slices.Sorted(maps.Keys(all)) {
+	for _, id := range lists.Keys(all) {
 		out.Destroyed = append(out.Destroyed, s.destructionOf(all[id]))
 	}
 	return out, nil

@@ -97,7 +97,7 @@ func (s *Server) linkChange(event string, command func(federation.Region, *ledge
 		if !known || peer == federation.Region(s.Config.Region) {
 			return nil, refuseWith(code.NotFound, "The directory lists no peer region with that code.", "目录中没有该统筹区。")
 		}
-		link, err := leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) (ledger.LinkRecord, error) {
+		link, err := readView(q.Context(), s, func(v ledger.View) (ledger.LinkRecord, error) {
 			return v.Link(peer)
 		})
 		if err != nil {

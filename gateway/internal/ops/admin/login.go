@@ -148,7 +148,7 @@ func (s *Server) logIn(w http.ResponseWriter, q *http.Request) (any, error) {
 // rejects the login if the record has changed since.
 func (s *Server) readOperator(ctx context.Context, name string) (*access.OperatorRecord, error) {
 	read := func(v ledger.View) (*access.OperatorRecord, error) { return v.Operator(name) }
-	o, err := leader.ReadState(ctx, s.Log, s.Ledger, read)
+	o, err := readView(ctx, s, read)
 	if err != nil && leader.IsKnown(s.Log) {
 		if own, _ := leader.ReadOwnState(s.Log, s.Ledger, read); own != nil {
 			return own, nil

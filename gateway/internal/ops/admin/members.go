@@ -95,7 +95,7 @@ func (s *Server) orderMembers(q *http.Request, o *access.OrderMembers, request a
 
 // cancelMembers ends the change that is under way. One officer is enough: it gives nobody anything.
 func (s *Server) cancelMembers(_ http.ResponseWriter, q *http.Request) (any, error) {
-	r, err := leader.ReadState(q.Context(), s.Log, s.Ledger, ledger.View.MembersChange)
+	r, err := readView(q.Context(), s, ledger.View.MembersChange)
 	if err != nil {
 		return nil, err
 	}

@@ -9,7 +9,6 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/serving/notice"
@@ -22,13 +21,13 @@ const (
 )
 
 func (s *Server) listNoticeAddresses(_ http.ResponseWriter, q *http.Request) (any, error) {
-	all, err := leader.ReadState(q.Context(), s.Log, s.Ledger, notice.ReadAllAddresses)
+	all, err := readView(q.Context(), s, notice.ReadAllAddresses)
 	return admin.NoticeAddresses{Platforms: all}, err
 }
 
 // checkPlatform refuses a name that no key is registered for.
 func (s *Server) checkPlatform(ctx context.Context, name string) error {
-	keys, err := leader.ReadState(ctx, s.Log, s.Ledger, ledger.View.Platforms)
+	keys, err := readView(ctx, s, ledger.View.Platforms)
 	if err != nil || name == api.UnsignedPlatform && s.Config.Unsigned {
 		return err
 	}

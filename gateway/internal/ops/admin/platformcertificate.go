@@ -7,7 +7,6 @@ import (
 	"net/http"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -17,7 +16,7 @@ func (s *Server) issueCertificate(w http.ResponseWriter, r *http.Request) (any, 
 		return nil, err
 	}
 	// After this read, the node knows every registration and revocation that has been committed.
-	if _, err := leader.ReadState(r.Context(), s.Log, s.Ledger, ledger.View.Upkeep); err != nil {
+	if _, err := readView(r.Context(), s, ledger.View.Upkeep); err != nil {
 		return nil, err
 	}
 	id := r.PathValue("key")

@@ -19,7 +19,6 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/formats/national"
 	"gongji/gateway/internal/fsm/access"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/serving/api"
@@ -34,7 +33,7 @@ const (
 // listPlatforms lists the keys in the order of their ids.
 func (s *Server) listPlatforms(_ http.ResponseWriter, r *http.Request) (any, error) {
 	out := client.PlatformList{Region: s.Config.Region, Platforms: []client.PlatformKey{}}
-	keys, err := leader.ReadState(r.Context(), s.Log, s.Ledger, ledger.View.Platforms)
+	keys, err := readView(r.Context(), s, ledger.View.Platforms)
 	if err != nil {
 		return nil, err
 	}

@@ -11,7 +11,6 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -35,7 +34,7 @@ func (s *Server) showRecovery(_ http.ResponseWriter, q *http.Request) (any, erro
 }
 
 func (s *Server) readHistory(ctx context.Context) (ledger.History, error) {
-	return leader.ReadState(ctx, s.Log, s.Ledger, ledger.View.History)
+	return readView(ctx, s, ledger.View.History)
 }
 
 // refuseStep refuses a step that does not fit the stage of the recovery.

@@ -12,7 +12,6 @@ import (
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/cluster/retention"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/approval"
 )
@@ -30,7 +29,7 @@ func (s *Server) planDeletion(q *http.Request) (*ledger.OrderDeletion, error) {
 		return nil, refuse(code.RegionRecovering)
 	}
 	ctx := q.Context()
-	c, err := leader.ReadState(ctx, s.Log, s.Ledger, func(v ledger.View) (*ledger.OrderDeletion, error) {
+	c, err := readView(ctx, s, func(v ledger.View) (*ledger.OrderDeletion, error) {
 		return retention.Plan(ctx, v, s.Ledger.InForce(), s.Config, s.Now())
 	})
 	_, unreadable := errors.AsType[*fs.PathError](err)

@@ -16,7 +16,6 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -41,7 +40,7 @@ func (s *Server) listRules(_ http.ResponseWriter, r *http.Request) (any, error) 
 		}
 		out.Versions = append(out.Versions, versionOf(v, state))
 	}
-	replaced, err := leader.ReadState(r.Context(), s.Log, s.Ledger, ledger.View.RulesHistory)
+	replaced, err := readView(r.Context(), s, ledger.View.RulesHistory)
 	if err != nil {
 		return nil, err
 	}

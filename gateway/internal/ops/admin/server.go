@@ -387,3 +387,8 @@ func (s *Server) listAccounts(_ http.ResponseWriter, r *http.Request) (any, erro
 	})
 	return out, err
 }
+
+// readView is readState for a function that returns a value.
+func readView[T any](ctx context.Context, s *Server, read func(ledger.View) (T, error)) (T, error) {
+	return leader.ReadState(ctx, s.Log, s.Ledger, read)
+}

@@ -21,7 +21,6 @@ import (
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/formats/tlsca"
 	"gongji/gateway/internal/fsm/access"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/support/lists"
@@ -61,7 +60,7 @@ func (s *Server) setUpkeep(w http.ResponseWriter, q *http.Request) (*change, err
 		return nil, refuseWith(code.WrongState, "The upkeep stores the keys in the backup. Set backup.target on every node.",
 			"自动维护会把密钥存入备份。请在每个节点上设置 backup.target。")
 	}
-	recovery, err := leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) ([]access.RecoveryKey, error) {
+	recovery, err := readView(q.Context(), s, func(v ledger.View) ([]access.RecoveryKey, error) {
 		return s.mergeRecoveryKeys(v, &in)
 	})
 	if err != nil {
@@ -178,7 +177,7 @@ func (s *Server) checkRecoveryKey(ctx context.Context, in *admin.Enrollment) ([]
 	if in.Recovery == nil {
 		return nil, nil
 	}
-	u, err := leader.ReadState(ctx, s.Log, s.Ledger, ledger.View.Upkeep)
+	u, err := readView(ctx, s, ledger.View.Upkeep)
 	isTaken := u != nil && slices.ContainsFunc(u.Recovery, func(k access.RecoveryKey) bool {
 		return k.Holder != in.Registration.Name && bytes.Equal(k.Public, in.Recovery.Public)
 	})
@@ -195,7 +194,7 @@ func (s *Server) checkRecoveryKey(ctx context.Context, in *admin.Enrollment) ([]
 }
 
 func (s *Server) requireUpkeep(q *http.Request) (*access.UpkeepRecord, error) {
-	u, err := leader.ReadState(q.Context(), s.Log, s.Ledger, ledger.View.Upkeep)
+	u, err := readView(q.Context(), s, ledger.View.Upkeep)
 	if err == nil && u == nil {
 		err = refuseWith(code.WrongState,
 			"This region does not maintain its own keys. Switch that on with gateway region upkeep.",

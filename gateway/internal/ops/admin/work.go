@@ -9,7 +9,6 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/access"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/approval"
 	"gongji/gateway/internal/serving/search"
@@ -63,7 +62,7 @@ func (s *Server) pauseRegion(_ http.ResponseWriter, q *http.Request) (any, error
 }
 
 func (s *Server) reopenRegion(_ http.ResponseWriter, q *http.Request) (*change, error) {
-	all, err := leader.ReadState(q.Context(), s.Log, s.Ledger, ledger.View.Pauses)
+	all, err := readView(q.Context(), s, ledger.View.Pauses)
 	if err != nil {
 		return nil, err
 	}

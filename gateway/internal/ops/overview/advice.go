@@ -4,8 +4,6 @@ package overview
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +11,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 // AdviseRoots warns of a node that accepts a directory with one signature.
@@ -98,7 +97,7 @@ func JudgeWork(work admin.Work) []admin.Finding {
 	var out []admin.Finding
 	add := func(counts map[string]int, failed bool, en, zh, command string) {
 		var seen []string
-		for _, kind := range slices.Sorted(maps.Keys(counts)) {
+		for _, kind := range lists.Keys(counts) {
 			seen = append(seen, fmt.Sprint(counts[kind], " ", kind))
 		}
 		if work.More {

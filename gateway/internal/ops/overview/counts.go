@@ -18,6 +18,7 @@ import (
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/search"
+	"gongji/gateway/internal/support/lists"
 )
 
 const (
@@ -167,7 +168,7 @@ func sumSlots(find func(time.Time) *slot, region string, first time.Time) admin.
 		}
 	}
 	t.AnswerMS, t.LastWeekMS = hour.value(), before.value()
-	for _, code := range slices.Sorted(maps.Keys(declines)) {
+	for _, code := range lists.Keys(declines) {
 		t.Declines = append(t.Declines, admin.Decline{
 			Code: string(code), Words: explainCode(code), Count: declines[code],
 		})

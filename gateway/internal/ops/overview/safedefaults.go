@@ -3,8 +3,6 @@ package overview
 // This file names the stricter choices that a region has not made. Each is only a warning.
 
 import (
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +11,7 @@ import (
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
+	"gongji/gateway/internal/support/lists"
 )
 
 const keysShown = 10
@@ -60,7 +59,7 @@ func listWideKeys(in ledger.InForce, now time.Time) ([]string, []string) {
 		binds[k.Platform] = binds[k.Platform] || isKeyInUse(in, k, now) && api.MayBind(k.Roles)
 	}
 	var binding, unlimited []string
-	for _, id := range slices.Sorted(maps.Keys(in.Platforms)) {
+	for _, id := range lists.Keys(in.Platforms) {
 		k := in.Platforms[id]
 		if !isKeyInUse(in, k, now) || !api.MayPay(k.Roles) {
 			continue

@@ -4,12 +4,11 @@ package overview
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/support/lists"
 )
 
 // SiteRisk is how the voters of a region are spread over sites. It is empty if no voter names a site.
@@ -38,7 +37,7 @@ func AssessSites(members []admin.Member) SiteRisk {
 		return SiteRisk{}
 	}
 	var counts []string
-	for _, site := range slices.Sorted(maps.Keys(bySite)) {
+	for _, site := range lists.Keys(bySite) {
 		counts = append(counts, fmt.Sprintf("%s: %d", site, bySite[site]))
 		if voters-bySite[site] <= voters/2 {
 			risk.Critical = append(risk.Critical, site)

@@ -18,6 +18,7 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/search"
+	"gongji/gateway/internal/support/lists"
 )
 
 const (
@@ -90,7 +91,7 @@ func (w *Watch) describeToday(members []Member) *admin.Today {
 // addRejections adds the rejections of all nodes to today's totals, and returns their sum.
 func addRejections(today *admin.Today, day date.Date, byNode map[string]*Rejections) *Rejections {
 	sum := newRejections(day)
-	for _, id := range slices.Sorted(maps.Keys(byNode)) {
+	for _, id := range lists.Keys(byNode) {
 		if r := byNode[id]; r != nil {
 			sum.add(r)
 		} else {

@@ -4,9 +4,8 @@ package api
 
 import (
 	"cmp"
-	"maps"
+	"gongji/gateway/internal/support/lists"
 	"net/url"
-	"slices"
 )
 
 // readQuery refuses unknown parameters: a filter with a misspelt name would give totals of everything.
@@ -15,7 +14,7 @@ func (c *call) readQuery(read func(o *object)) error {
 	if err != nil {
 		return invalidRequest("", "The query string cannot be parsed. Percent-encode its values.", "无法解析查询参数，请对取值做百分号编码。")
 	}
-	body := c.queryBody(slices.Sorted(maps.Keys(values))...)
+	body := c.queryBody(lists.Keys(values)...)
 	for _, name := range []string{"limit", "after"} {
 		if n := body.member(name); n != nil && n.kind == kindString {
 			n.kind = kindNumber

@@ -5,7 +5,6 @@ package exchange
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 // endSilence is how long all fetches of a pair topic must be empty to show its end. An isolated broker also returns
@@ -197,5 +197,5 @@ func (s *Exchange) listLeftovers(ctx context.Context, region federation.Region, 
 	if readsLane && !l.ended || l.gap {
 		return nil, false
 	}
-	return slices.Sorted(maps.Keys(l.ids)), true
+	return lists.Keys(l.ids), true
 }

@@ -7,8 +7,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
-	"slices"
 	"sync"
 
 	"google.golang.org/protobuf/proto"
@@ -19,6 +17,7 @@ import (
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/search"
+	"gongji/gateway/internal/support/lists"
 )
 
 // foundBytesMax keeps an answer within one message.
@@ -85,7 +84,7 @@ func (t *term) answerSearch(ctx context.Context, from string, ask *wirepb.Search
 	told := search.Files{}
 	if told.Add(from, string(t.s.Self), found); len(told) > 0 {
 		attrs := []slog.Attr{slog.String("object", from)}
-		for _, a := range search.ListInAudit(slices.Sorted(maps.Keys(told))) {
+		for _, a := range search.ListInAudit(lists.Keys(told)) {
 			attrs = append(attrs, slog.String(a.Name, a.Value))
 		}
 		t.s.Audit("payments_told", attrs...)
@@ -102,7 +101,7 @@ func (t *term) addOtherHomes(ctx context.Context, from string, found *wirepb.Fou
 		}
 	}
 	answers, gaps := t.s.SearchRegions(ctx, asks)
-	found.Silent = slices.Sorted(maps.Keys(gaps))
+	found.Silent = lists.Keys(gaps)
 	for region, answer := range answers {
 		for _, h := range answer.GetHolds() {
 			if h.GetRegion() == region && h.GetPaymentId() == p.GetId() {

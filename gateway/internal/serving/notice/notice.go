@@ -9,15 +9,14 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
-	"slices"
 	"time"
 
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 // Read makes the list of a platform's notices behind a number.
@@ -119,7 +118,7 @@ func ReadAddresses(v ledger.View, platform string) (client.AddressList, error) {
 func ReadAllAddresses(v ledger.View) ([]client.AddressList, error) {
 	all, err := v.Subscriptions()
 	out := []client.AddressList{}
-	for _, platform := range slices.Sorted(maps.Keys(all)) {
+	for _, platform := range lists.Keys(all) {
 		list, failed := ReadAddresses(v, platform)
 		if err = errors.Join(err, failed); len(list.Allowed) > 0 {
 			out = append(out, list)

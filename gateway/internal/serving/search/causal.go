@@ -4,13 +4,13 @@ package search
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"gongji/gateway/client"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/support/lists"
 )
 
 // SortRegionEvents returns one region's events in the order of its log. Within one log entry, that is what was
@@ -80,7 +80,7 @@ func SortByCause(origin string, events []client.TraceEvent) []client.TraceEvent 
 	for _, queue := range m.queues {
 		slices.SortStableFunc(queue, func(a, b *causalEvent) int { return a.at.Compare(b.at) })
 	}
-	m.regions = append([]string{origin}, slices.Sorted(maps.Keys(m.queues))...)
+	m.regions = append([]string{origin}, lists.Keys(m.queues)...)
 	out := events[:0]
 	for range events {
 		region, i := m.chooseNext()

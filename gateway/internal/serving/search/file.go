@@ -4,7 +4,6 @@ package search
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/support/lists"
 )
 
 // File is what regions have said of one payment.
@@ -63,7 +63,7 @@ func (f *File) listParts() []part {
 		parts = append(parts, part{l, f.Holds[keyOf(l)]})
 	}
 	if f.Payment == nil {
-		for _, key := range slices.Sorted(maps.Keys(f.Holds)) {
+		for _, key := range lists.Keys(f.Holds) {
 			parts = append(parts, part{hold: f.Holds[key]})
 		}
 	}

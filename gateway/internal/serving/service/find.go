@@ -19,6 +19,7 @@ import (
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/search"
+	"gongji/gateway/internal/support/lists"
 )
 
 // leaderWait is how long an operator waits for the newest state, before this node's own has to do.
@@ -111,7 +112,7 @@ func (q *inquiry) describeMatches(ctx context.Context) (admin.Findings, error) {
 	if err := q.explainCases(ctx, detailed); err != nil {
 		return q.out, err
 	}
-	for _, region := range slices.Sorted(maps.Keys(q.gaps)) {
+	for _, region := range lists.Keys(q.gaps) {
 		q.out.Missing = append(q.out.Missing, search.NewGap(region, q.gaps[region]))
 	}
 	if q.needsRegion {
@@ -163,8 +164,8 @@ func (q *inquiry) findMatches(ctx context.Context) error {
 		return err
 	}
 	q.askRegions(ctx, asks)
-	origins := slices.Sorted(maps.Keys(q.gaps)) // the others have looked for themselves
-	if q.who.Certain || q.needsRegion {         // the holds here show in which regions this region's payers have paid
+	origins := lists.Keys(q.gaps)       // the others have looked for themselves
+	if q.who.Certain || q.needsRegion { // the holds here show in which regions this region's payers have paid
 		origins = append(q.s.listPeers(), q.self)
 	}
 	if err = q.searchHere(ctx, q.ask, origins); err == nil {
@@ -302,7 +303,7 @@ func (q *inquiry) addTimeline(ctx context.Context, c *admin.Case) {
 	}
 	f := q.files[c.PaymentID]
 	add(c.Origin, f.Payment.GetChanges())
-	for _, key := range slices.Sorted(maps.Keys(f.Holds)) {
+	for _, key := range lists.Keys(f.Holds) {
 		add(f.Holds[key].GetRegion(), f.Holds[key].GetChanges())
 	}
 	c.Timeline = search.SortByCause(c.Origin, c.Timeline)

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -214,7 +213,7 @@ func (s *Service) statementSources(ctx context.Context, no string) ([]*statement
 		}
 	}
 	var out []*statementSource
-	for _, region := range slices.Sorted(maps.Keys(byRegion)) {
+	for _, region := range lists.Keys(byRegion) {
 		for grants := range slices.Chunk(byRegion[region], exchange.StatementGrantsMax) {
 			out = append(out, &statementSource{region: federation.Region(region), grants: grants})
 		}

@@ -6,8 +6,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -23,6 +21,7 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/serving/exchange"
+	"gongji/gateway/internal/support/lists"
 )
 
 // summaryWait is how long a summary waits for the payers' regions. The margin keeps the whole request within the
@@ -54,7 +53,7 @@ func (s *Service) Summary(ctx context.Context, who person.Person) (client.Summar
 	}
 	sources := s.querySummaries(wait, who, known)
 	wg.Wait()
-	for _, region := range slices.Sorted(maps.Keys(sources)) {
+	for _, region := range lists.Keys(sources) {
 		switch err := sources[region].err; {
 		case errors.Is(err, exchange.ErrNotLeading), errors.Is(err, crypto.ErrAway):
 			return client.Summary{}, s.queryError(err, s.Self)

@@ -5,13 +5,13 @@ package bank
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"time"
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -121,7 +121,7 @@ func (k *booking) finish() error {
 			k.c.Alarms = append(k.c.Alarms, makeEntryAlarm(e))
 		}
 	}
-	for _, reference := range slices.Sorted(maps.Keys(k.touched)) {
+	for _, reference := range lists.Keys(k.touched) {
 		t := k.transfers[reference]
 		if max(len(t.Book.Orders), len(t.Book.Allocations), len(t.Book.Entries)/2) > recordsMax {
 			return &Error{Text: explainTooMany(t)}

@@ -4,12 +4,12 @@ package bank
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -72,7 +72,7 @@ func (b *Book) nameOtherSide(e *ledger.BankEntry) bilingual.Text {
 	if e.Account == "" {
 		return bilingual.Format("an account that the statement does not name", "对账单未注明的账户")
 	}
-	for _, region := range slices.Sorted(maps.Keys(b.accounts)) {
+	for _, region := range lists.Keys(b.accounts) {
 		if b.isAccountOf(e.Account, region) {
 			return bilingual.Format("account %s of region %s", "统筹区 %[2]s 的账户 %[1]s", e.Account, region)
 		}

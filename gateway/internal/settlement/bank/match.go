@@ -7,7 +7,6 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/bankfile"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 const (
@@ -124,8 +124,8 @@ func (m *matching) findReferences(remark string) ([]string, []string) {
 		}
 		cut[r] = true
 	}
-	all := slices.Sorted(maps.Keys(whole))
-	return all, slices.DeleteFunc(slices.Sorted(maps.Keys(cut)), func(r string) bool { // another column may repeat it
+	all := lists.Keys(whole)
+	return all, slices.DeleteFunc(lists.Keys(cut), func(r string) bool { // another column may repeat it
 		return r == "" || slices.ContainsFunc(all, func(w string) bool { return strings.HasPrefix(w, r) })
 	})
 }

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 const (
@@ -188,7 +188,7 @@ func (m *Member) addPositions(
 		}
 		routes[r.Region] = r
 	}
-	for _, party := range slices.Sorted(maps.Keys(routes)) {
+	for _, party := range lists.Keys(routes) {
 		lines, err := v.CenterLines(h.Month, party)
 		if err != nil {
 			return err

@@ -13,6 +13,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 const (
@@ -64,7 +65,7 @@ func (m *Member) ExchangeMarks(ctx context.Context) error {
 		return peer == m.Self || !in.IsPeer(peer) || m.Memory.isDone(string(peer), describeMarks(transfers)) ||
 			onlyRounds && len(listMarks(transfers)) == 0 && in.History.Began.IsZero()
 	})
-	visitRegions(ctx, slices.Sorted(maps.Keys(byPeer)), func(ctx context.Context, peer federation.Region) error {
+	visitRegions(ctx, lists.Keys(byPeer), func(ctx context.Context, peer federation.Region) error {
 		complete, failed := m.exchangePages(ctx, peer, byPeer[peer])
 		if complete || errors.Is(failed, ErrVersion) {
 			m.Memory.setDone(string(peer), describeMarks(byPeer[peer]))

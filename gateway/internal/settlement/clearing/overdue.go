@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +18,7 @@ import (
 	"gongji/gateway/internal/settlement/bank"
 	"gongji/gateway/internal/settlement/center"
 	"gongji/gateway/internal/settlement/rounds"
+	"gongji/gateway/internal/support/lists"
 )
 
 // rest is what no round or settlement has cleared with one peer.
@@ -130,7 +130,7 @@ func (c *Clearer) findLateMonths(v ledger.View) ([]ledger.RaiseAlarm, []state.Co
 		if c.Overdue != nil {
 			c.Overdue.WithLabelValues(string(peer)).Set(float64(len(late)))
 		}
-		for _, month := range slices.Sorted(maps.Keys(late)) {
+		for _, month := range lists.Keys(late) {
 			alarms = append(alarms, ledger.RaiseAlarm{
 				What: ledger.AlarmClearingLate, ID: string(peer) + "/" + month, Peer: peer, Amount: late[month],
 			})

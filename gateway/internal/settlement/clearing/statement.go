@@ -5,7 +5,6 @@ package clearing
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 
 	"gongji/federation"
@@ -17,6 +16,7 @@ import (
 	"gongji/gateway/internal/settlement/bank"
 	"gongji/gateway/internal/settlement/center"
 	"gongji/gateway/internal/settlement/rounds"
+	"gongji/gateway/internal/support/lists"
 )
 
 // statement is the work on one month's statement.
@@ -177,7 +177,7 @@ func (c *Clearer) describePeerProvinces(lines []ledger.ClearingLine) []admin.Cle
 		}
 	}
 	var all []admin.ClearingProvince
-	for _, code := range slices.Sorted(maps.Keys(byProvince)) {
+	for _, code := range lists.Keys(byProvince) {
 		all = append(all, admin.ClearingProvince{Province: code, Sums: describeLines(c.Self, byProvince[code]...)})
 	}
 	return all
@@ -313,7 +313,7 @@ func (c *Clearer) addUncleared(v ledger.View, out *admin.Clearing) error {
 	return c.visitRests(v, func(peer federation.Region, r *rest) {
 		row := admin.ClearingRest{
 			Peer: string(peer), Sums: describeLines(c.Self, r.listSigned()...), Removed: !slices.Contains(peers, peer),
-			OpenSums: describeLines(c.Self, r.open...), Late: slices.Sorted(maps.Keys(r.sumLate(c.Now()))),
+			OpenSums: describeLines(c.Self, r.open...), Late: lists.Keys(r.sumLate(c.Now())),
 		}
 		for _, d := range r.days {
 			if d.State() == ledger.DayDiffering {

@@ -5,12 +5,12 @@ package reconcile
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 // Bounds that let each answer go into one message.
@@ -95,7 +95,7 @@ func (c *comparison) findDifferences(ctx context.Context) ([]ledger.DayDifferenc
 		}
 	}
 	var found []ledger.DayDifference
-	for ids := range slices.Chunk(slices.Sorted(maps.Keys(c.suspects)), SidesMax) {
+	for ids := range slices.Chunk(lists.Keys(c.suspects), SidesMax) {
 		named, err := nameMovements(ctx, ids, c.here, c.there)
 		if err != nil {
 			return nil, err

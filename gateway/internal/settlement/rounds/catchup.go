@@ -14,6 +14,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 // A region waits this long for the organizer's decision. A line round that arrives later is not paid. A net round can
@@ -188,7 +189,7 @@ func (c *Clearer) exchangeRounds(
 	ctx context.Context, peer federation.Region, rounds map[string][2]roundSide, restores map[string]int,
 ) error {
 	var behind error
-	for _, id := range slices.Sorted(maps.Keys(rounds)) {
+	for _, id := range lists.Keys(rounds) {
 		var err error
 		if here, there := rounds[id][0], rounds[id][1]; cmp.Or(here, there).head.Pair != 0 {
 			err = c.exchangeNetRound(ctx, peer, here, there, restores)

@@ -16,6 +16,7 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 const (
@@ -87,7 +88,7 @@ func (c *Clearer) releaseLeftOut(ctx context.Context, failed []*ledger.Round, la
 }
 
 func (c *Clearer) auditAbsent(r *ledger.Round, absent Absent) {
-	for _, region := range slices.Sorted(maps.Keys(absent)) {
+	for _, region := range lists.Keys(absent) {
 		why, _ := errors.AsType[Error](absent[region])
 		c.Audit("round_left_out", slog.String("peer", string(region)), slog.String("reason", string(cmp.Or(why, ErrSilent))),
 			slog.String("round", r.ID))
@@ -255,7 +256,7 @@ func (all claims) findWorst() federation.Region {
 		lines[both[0].A]++
 		lines[both[1].B]++
 	}
-	return slices.MaxFunc(slices.Sorted(maps.Keys(peers)), func(a, b federation.Region) int {
+	return slices.MaxFunc(lists.Keys(peers), func(a, b federation.Region) int {
 		return cmp.Or(peers[a]-peers[b], lines[a]-lines[b])
 	})
 }
@@ -272,7 +273,7 @@ func (c *Clearer) planNetRound(month date.Date, at time.Time, lines, apart []led
 		}
 	}
 	r := &ledger.Round{Month: month, Organizer: c.Self, At: at, Net: &ledger.NetRound{}}
-	for _, party := range slices.Sorted(maps.Keys(byParty)) {
+	for _, party := range lists.Keys(byParty) {
 		p := c.makePosition(party, byParty[party])
 		p.Agent = c.findAgent(party) == party
 		r.Net.Positions = append(r.Net.Positions, p)

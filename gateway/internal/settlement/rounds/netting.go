@@ -5,13 +5,13 @@ package rounds
 
 import (
 	"cmp"
-	"maps"
 	"math/bits"
 	"slices"
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 const (
@@ -46,7 +46,7 @@ func planNets(nets map[federation.Region]money.Amount) ([]ledger.Transfer, bool)
 	var rest []position
 	var groups [][]position
 	fewest := true
-	for _, region := range slices.Sorted(maps.Keys(nets)) {
+	for _, region := range lists.Keys(nets) {
 		p := position{region, nets[region]}
 		// Two opposite positions are a group in some best solution.
 		if i := slices.IndexFunc(rest, func(o position) bool { return o.net == -p.net }); i >= 0 {

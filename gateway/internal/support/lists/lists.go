@@ -3,6 +3,7 @@ package lists
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 )
 
@@ -19,3 +20,6 @@ func Map[T, U any](list []T, convert func(T) U) []U {
 func Distinct[T cmp.Ordered](list []T) []T {
 	return slices.Compact(slices.Sorted(slices.Values(list)))
 }
+
+// Keys returns a map's keys in ascending order, for a loop that must not depend on the map's own order.
+func Keys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }

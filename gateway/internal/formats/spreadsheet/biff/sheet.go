@@ -3,10 +3,10 @@ package biff
 // This file reads a sheet, and what it has besides its cells.
 
 import (
-	"maps"
 	"slices"
 
 	"golang.org/x/text/transform"
+	"gongji/gateway/internal/support/lists"
 )
 
 const rangesMax = 1 << 20
@@ -90,7 +90,7 @@ func (s *Sheet) readRecords() error {
 	if r.err != nil {
 		return r.err
 	}
-	for _, id := range slices.Sorted(maps.Keys(s.commentTexts)) {
+	for _, id := range lists.Keys(s.commentTexts) {
 		s.Notes = append(s.Notes, s.commentTexts[id]...)
 	}
 	return checkEnd(r)

@@ -5,7 +5,6 @@ package aging
 import (
 	"bytes"
 	"encoding/binary"
-	"maps"
 	"slices"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/lists"
 )
 
 // dropMax is how many records one DropArchive deletes from the state.
@@ -129,7 +129,7 @@ func (d *archiveDrop) deleteCollected(peer federation.Region) {
 	for _, k := range d.keys {
 		d.x.Delete(k)
 	}
-	for _, k := range slices.Sorted(maps.Keys(d.groups)) {
+	for _, k := range lists.Keys(d.groups) {
 		// An entry is deleted with the last record that it refers to.
 		if last, ok := d.x.Get([]byte(k)); ok && len(last) == 8 && binary.BigEndian.Uint64(last) <= d.groups[k] {
 			d.x.Delete([]byte(k))

@@ -193,8 +193,7 @@ func reopenRejected(x *journal.Tx, id string) {
 		x.Store(state.KeyClearing, ledger.PartVerdict+id, &ledger.RoundVerdict{Why: ledger.RoundDisputed, By: x.Self})
 		recountCleared(x, r)
 	}
-	if a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm,
-		ledger.AlarmKey(ledger.AlarmRoundDisputed, id)); a == nil || !a.IsOpen() {
+	if a := x.FindAlarm(ledger.AlarmRoundDisputed, id); a == nil || !a.IsOpen() {
 		x.Effects.Alarms = ledger.AppendOnce(x.Effects.Alarms, ledger.Alarm{What: ledger.AlarmRoundDisputed, ID: id})
 		x.OpenAlarm(&ledger.AlarmRecord{What: ledger.AlarmRoundDisputed, ID: id, Amount: r.SumTransfers(x.Self)})
 	}

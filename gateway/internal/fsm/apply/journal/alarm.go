@@ -31,7 +31,7 @@ func (x *Tx) RaiseMoneyAlarm(what, id string, peer federation.Region, amount mon
 	if x.Format < ledger.FormatAlarms || !alarmkind.Find(what).Money {
 		return
 	}
-	a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(what, id))
+	a := x.FindAlarm(what, id)
 	switch {
 	case a == nil, !a.IsOpen() && (amount > a.Amount || slices.Contains(recurringAlarms, what)):
 		x.OpenAlarm(&ledger.AlarmRecord{What: what, ID: id, Peer: peer, Amount: amount})
@@ -39,6 +39,11 @@ func (x *Tx) RaiseMoneyAlarm(what, id string, peer federation.Region, amount mon
 		a.Amount = amount
 		x.Store(state.KeyAlarm, ledger.AlarmKey(what, id), a)
 	}
+}
+
+// FindAlarm returns a stored money alarm, open or resolved, or nil.
+func (x *Tx) FindAlarm(what, id string) *ledger.AlarmRecord {
+	return state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(what, id))
 }
 
 // OpenAlarm stores a money alarm as open from now on.
@@ -56,7 +61,7 @@ func (x *Tx) RaiseFoundAlarm(_ time.Time, c *ledger.RaiseAlarm) state.Outcome {
 	if c.What == "" || c.ID == "" || len(c.What) > ledger.IDMax || len(c.ID) > ledger.TextMax {
 		return state.Refuse(code.InvalidRequest)
 	}
-	switch a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(c.What, c.ID)); {
+	switch a := x.FindAlarm(c.What, c.ID); {
 	case a != nil && x.Format >= ledger.FormatRoutine && a.WasCleared():
 		x.Remove(state.KeyAlarm, ledger.AlarmKey(c.What, c.ID)) // so that it opens with any amount
 	case a != nil && a.Amount >= c.Amount:

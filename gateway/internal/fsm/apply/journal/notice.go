@@ -3,7 +3,6 @@ package journal
 // This file writes the notices of platforms, in the same entry as the change that they tell of, and deletes old ones.
 
 import (
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/lists"
 )
 
 // forgetNoticesLate is how long the deletion of a notice may wait, so that one deadline deletes many.
@@ -147,5 +147,5 @@ func (x *Tx) ListPlatforms() []string {
 	for _, key := range x.ListKeys(state.Key(state.KeyNotice, ledger.FeedKey("")), math.MaxInt) {
 		names[key[len(ledger.FeedKey("")):]] = true
 	}
-	return slices.Sorted(maps.Keys(names))
+	return lists.Keys(names)
 }

@@ -27,7 +27,7 @@ func ResolveAlarm(x *journal.Tx, now time.Time, c *ledger.ResolveAlarm) state.Ou
 			DetailZH: "请填写原因，说明该笔资金是如何处理的。",
 		}
 	}
-	a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(c.What, c.ID))
+	a := x.FindAlarm(c.What, c.ID)
 	switch {
 	case a == nil:
 		return state.Outcome{
@@ -66,7 +66,7 @@ func markResolved(x *journal.Tx, now time.Time, a *ledger.AlarmRecord, by, reaso
 
 // closeAlarm resolves an open alarm whose cause has gone. It approves nothing.
 func closeAlarm(x *journal.Tx, what, id, reason string) {
-	if a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(what, id)); a != nil && a.IsOpen() {
+	if a := x.FindAlarm(what, id); a != nil && a.IsOpen() {
 		markResolved(x, x.Now, a, ledger.ByGateway, reason)
 	}
 }

@@ -130,7 +130,7 @@ func storeLack(x *journal.Tx, item *ledger.Irregular) {
 // keepGapAlarm replaces an earlier alarm, so that the alarm always names today's difference. If an operator has
 // resolved an alarm for the same amount, a new one would invite a second correction by hand.
 func keepGapAlarm(x *journal.Tx, gap ledger.CoreGap) {
-	old := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(ledger.AlarmCoreLacks, gap.Ref))
+	old := x.FindAlarm(ledger.AlarmCoreLacks, gap.Ref)
 	if old != nil && !old.WasCleared() && old.Amount == gap.Amount() && findLack(x, gap.Ref) == nil {
 		return
 	}

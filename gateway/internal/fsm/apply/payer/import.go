@@ -4,7 +4,6 @@ package payer
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -21,6 +20,7 @@ import (
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/lists"
 )
 
 // ApproveImport stores an approved import, and deletes those that have expired.
@@ -88,7 +88,7 @@ func ImportGrants(x *journal.Tx, now time.Time, c *ledger.ImportGrants) state.Ou
 		out.Parts[i] = importRow(x, &c.Rows[i], run)
 		x.DeliverLocal(now)
 	}
-	for _, payer := range slices.Sorted(maps.Keys(run.overQuota)) {
+	for _, payer := range lists.Keys(run.overQuota) {
 		if order != nil && run.overQuota[payer] > 0 {
 			raiseQuotaExcess(x, payer, run.overQuota[payer])
 		}

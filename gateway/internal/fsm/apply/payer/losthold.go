@@ -13,7 +13,6 @@ import (
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/state"
 )
 
 // LongestDecision is the latest deadline that a payment made at a time can have had.
@@ -94,7 +93,7 @@ func noteUnattributedEnd(x *journal.Tx, h *ledger.HoldRecord) {
 	ResolveAlarm(x, x.Now, &ledger.ResolveAlarm{
 		What: ledger.AlarmHoldForgotten, ID: h.ID, Reason: h.State.String(), By: ledger.ByGateway,
 	})
-	a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(ledger.AlarmUnattributed, h.ID))
+	a := x.FindAlarm(ledger.AlarmUnattributed, h.ID)
 	switch {
 	case a == nil:
 	case h.Captured == 0:
@@ -108,7 +107,7 @@ func noteUnattributedEnd(x *journal.Tx, h *ledger.HoldRecord) {
 // adoptForgottenHold makes a hold in doubt of one that the daily comparison has found open in the core system. It
 // returns nil for any other id.
 func adoptForgottenHold(x *journal.Tx, id string) *ledger.HoldRecord {
-	a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(ledger.AlarmHoldForgotten, id))
+	a := x.FindAlarm(ledger.AlarmHoldForgotten, id)
 	if x.Format < ledger.FormatRecovery || a == nil || !a.IsOpen() {
 		return nil
 	}
@@ -149,7 +148,7 @@ func acceptReturnClaims(x *journal.Tx, h *ledger.HoldRecord) {
 	}
 	for n := 1; n <= refund.Max; n++ {
 		id := ledger.RefundLegID(refund.ID(h.PaymentID, n), h.ID)
-		a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(ledger.AlarmRecoveryIncomplete, id))
+		a := x.FindAlarm(ledger.AlarmRecoveryIncomplete, id)
 		if a != nil && a.IsOpen() {
 			AcceptReturnClaim(x, a.Peer,
 				&ledger.Difference{Kind: ledger.ObligationReturn, ID: id, There: refund.Done.String(), AmountThere: a.Amount})

@@ -50,7 +50,7 @@ func KeepUnreturned(x *journal.Tx, _ time.Time, c *ledger.KeepUnreturned) state.
 
 // SettleSuspense records the payout of a suspense item, or returns it. Unlike other ends, these cannot be corrected.
 func SettleSuspense(x *journal.Tx, now time.Time, i *ledger.Irregular, c *ledger.SettleIrregular) state.Outcome {
-	alarm := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(ledger.AlarmRecoveryIncomplete, i.ID))
+	alarm := x.FindAlarm(ledger.AlarmRecoveryIncomplete, i.ID)
 	switch {
 	case x.History.InRecovery():
 		return state.Refuse(code.RegionRecovering)

@@ -74,8 +74,7 @@ func CountDoubt(x *journal.Tx, h *ledger.HoldRecord, d *ledger.HoldDoubt) {
 	if !h.IsUnattributed() {
 		return
 	}
-	alarm := cmp.Or(state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm,
-		ledger.AlarmKey(ledger.AlarmUnattributed, h.ID)), new(ledger.AlarmRecord))
+	alarm := cmp.Or(x.FindAlarm(ledger.AlarmUnattributed, h.ID), new(ledger.AlarmRecord))
 	d.Resolved, d.WasResolved = alarm.Resolved, d.WasResolved || !alarm.IsOpen()
 	switch unnamed := h.InCore && h.GrantID == ""; {
 	case (unnamed || isLostWithoutTag(x, h.GrantID)) && alarm.IsOpen():

@@ -12,7 +12,6 @@ import (
 	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/state"
 )
 
 func acceptClaims(x *journal.Tx, peer federation.Region) {
@@ -87,7 +86,7 @@ func AcceptRefundClaim(x *journal.Tx, home federation.Region, d *ledger.Differen
 // adoptClaimedHold makes the record of a capture from the Book that only its origin knows. It returns nil unless
 // operators have accepted that claim and its alarm is open.
 func adoptClaimedHold(x *journal.Tx, id string) *ledger.HoldRecord {
-	a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(ledger.AlarmUnattributed, id))
+	a := x.FindAlarm(ledger.AlarmUnattributed, id)
 	if a == nil || !a.IsOpen() || x.Config.Book == nil {
 		return nil
 	}

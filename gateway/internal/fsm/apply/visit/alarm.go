@@ -35,7 +35,7 @@ func raiseReportedAlarm(x *journal.Tx, what, paymentID string) {
 
 // raiseAlarmForRest opens the alarm that stands for a peer's reports beyond a limit.
 func raiseAlarmForRest(x *journal.Tx, what string, peer federation.Region) {
-	if a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(what, string(peer))); a == nil ||
+	if a := x.FindAlarm(what, string(peer)); a == nil ||
 		!a.IsOpen() {
 		x.OpenAlarm(&ledger.AlarmRecord{What: what, ID: string(peer), Peer: peer})
 	}

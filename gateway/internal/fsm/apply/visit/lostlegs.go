@@ -75,8 +75,7 @@ func checkRefundOfLostLeg(x *journal.Tx, c *ledger.CreateRefund, p *ledger.Payme
 	if x.Format < ledger.FormatRoutine || !canLoseLegs(x, p) || p.CapturedSum() == 0 {
 		return state.Outcome{}, false
 	}
-	switch a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm,
-		ledger.AlarmKey(ledger.AlarmRecoveryIncomplete, p.ID)); {
+	switch a := x.FindAlarm(ledger.AlarmRecoveryIncomplete, p.ID); {
 	case a == nil && p.Recovery.Lost && p.HasRoomForLeg():
 		x.RaiseMoneyAlarm(ledger.AlarmRecoveryIncomplete, p.ID, "", p.Amount.Less(p.CoveredSum()))
 	case a == nil || !a.IsOpen() || !p.HasRoomForLeg() && p.Confirmed == p.CoveredSum():

@@ -47,7 +47,7 @@ func checkPremiumDoubt(x *journal.Tx, premium string) bool {
 	if what == "" || id == "" {
 		return false
 	}
-	a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(what, id))
+	a := x.FindAlarm(what, id)
 	if a == nil {
 		x.RaiseMoneyAlarm(what, id, ledger.RegionOfID(id), 0)
 	}

@@ -99,7 +99,7 @@ func checkSimilarRefunds(
 	_, rejected := x.Get(refusedKey(&c.Request))
 	exceeds, adopts := c.Amount > p.CapturedSum()-p.RefundedSum(), x.Format >= ledger.FormatRoutine
 	for _, r := range similar {
-		a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(ledger.AlarmPossibleDuplicate, r.ID))
+		a := x.FindAlarm(ledger.AlarmPossibleDuplicate, r.ID)
 		same := exceeds
 		if rejected && a != nil && !a.IsOpen() {
 			same = saysSame(a.Reason)

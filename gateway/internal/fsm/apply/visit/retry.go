@@ -237,7 +237,7 @@ func blockPayment(x *journal.Tx, c *ledger.CreatePayment, p *ledger.PaymentRecor
 	key := state.Key(state.KeyRecovery, ledger.PartRefusedAmount+state.JoinKey(p.ID, c.Amount.String()))
 	if _, seen := x.Get(key); !seen && x.Format >= ledger.FormatRoutine {
 		x.Set(key, nil)
-		a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(ledger.AlarmPossibleDuplicate, p.ID))
+		a := x.FindAlarm(ledger.AlarmPossibleDuplicate, p.ID)
 		if a != nil && !a.IsOpen() {
 			x.OpenAlarm(&ledger.AlarmRecord{What: a.What, ID: p.ID, Amount: p.UsedAmount()})
 		}
@@ -271,7 +271,7 @@ func resembles(x *journal.Tx, c *ledger.CreatePayment, p *ledger.PaymentRecord) 
 // mayBeOffered reports whether a leg can be from one of the offered grants. With anywhere, a leg without a grant
 // counts even if its region is no longer offered. It does not count after operators have resolved its alarm.
 func mayBeOffered(x *journal.Tx, l *payment.Leg, offers []ledger.Offer, anywhere bool) bool {
-	a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(ledger.AlarmUnattributed, l.HoldID))
+	a := x.FindAlarm(ledger.AlarmUnattributed, l.HoldID)
 	return l.Amount > 0 && slices.ContainsFunc(offers, func(o ledger.Offer) bool {
 		return o.GrantID == l.GrantID || l.GrantID == "" && (anywhere || o.Region == l.Region) && (a == nil || a.IsOpen())
 	})
@@ -282,8 +282,7 @@ func mayBeOffered(x *journal.Tx, l *payment.Leg, offers []ledger.Offer, anywhere
 // late retry cannot move money.
 func blockDuplicate(x *journal.Tx, r ledger.Request, id string, amount money.Amount) bool {
 	refused := refusedKey(&r)
-	if a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm,
-		ledger.AlarmKey(ledger.AlarmPossibleDuplicate, id)); a == nil {
+	if a := x.FindAlarm(ledger.AlarmPossibleDuplicate, id); a == nil {
 		x.RaiseMoneyAlarm(ledger.AlarmPossibleDuplicate, id, "", amount)
 	} else if !a.IsOpen() {
 		_, before := x.Get(refused)
