@@ -33,7 +33,7 @@ type BankEntry struct {
 // BankAdvice is a decision that may be right for an open entry.
 type BankAdvice struct {
 	As     string `json:"as"`
-	Of     string `json:"of,omitempty"` // what it pays or returns, as gateway clearing assign takes it
+	Of     string `json:"of,omitempty"` // as gateway clearing assign takes it, or the placeholder TARGET or ORDER
 	Effect Words  `json:"effect"`       // when the decision is right, and what follows from it
 }
 

@@ -140,22 +140,21 @@ func TestStrangersRefundIsNoAdvisedReturn(t *testing.T) {
 		w.WantList(fuzhou, "400.00")
 		matchAndKeep(w, countrytest.NewStatement(fuzhou, entry("1", beijing, -400_00, reference),
 			entry("2", stranger, 400_00, "医院违规费用退款")))
-		if advice := findOpenEntry(w, fuzhou, "2").Advice; len(advice) != 1 || advice[0].As != admin.AsOther {
-			w.T.Errorf("the advice is %+v", advice)
+		if advice := findAdvice(w, fuzhou, "2", admin.AsReturn); advice.Of != "ORDER" {
+			w.T.Errorf("the advice names a payment: %+v", advice)
 		}
 	})
 }
 
-// TestAdvisedPaymentIsTheSendersTransfer: Xiamen pays 400.00 of its 500.00, and the bank drops the remark.
-func TestAdvisedPaymentIsTheSendersTransfer(t *testing.T) {
+// TestAdviceNamesNoOtherSendersTransfer: Xiamen pays 400.00 of its 500.00, and the bank drops the remark.
+func TestAdviceNamesNoOtherSendersTransfer(t *testing.T) {
 	t.Parallel()
 	countrytest.WithCenter(t, five, func(w *countrytest.Country) {
 		w.Owe(w.Day, fuzhou, beijing, 400_00)
 		w.Owe(w.Day, xiamen, beijing, 500_00)
 		w.Settle(five...)
 		w.Must(w.Match(beijing, beijing, entry("1", xiamen, 400_00, "")))
-		takeAdvice(w, beijing, "1", admin.AsPayment)
-		w.WantState(beijing, fuzhou, "due 0.00")
+		wantText(w, findAdvice(w, beijing, "1", admin.AsPayment).Of, "TARGET")
 	})
 }
 

@@ -71,7 +71,7 @@ func (k *booking) assignOther(e *ledger.BankEntry) {
 	step := ledger.BankStep{Kind: admin.AsOther, Entry: e.ID, Amount: e.SumOpen()}
 	for _, t := range k.Transfers { // the approver is warned about the transfer that the entry resembles
 		if !t.Incoming && t.Book.SumAllocated() < t.Amount && k.mayHavePaid(e, t) || k.mayReturn(e, t) ||
-			k.findRepeatedShare(e, t) > 0 {
+			k.findRepeatedShare(e, t) > 0 || e.Incoming == t.Incoming && e.SumOpen() == t.Amount && k.isWithPeer(t, e) {
 			step.Transfer = t.Reference
 		}
 	}

@@ -8,29 +8,27 @@ import (
 	"strings"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
 // label is a word with which banks name the kind of a row. It never decides anything.
-type label struct {
-	word, meaning string
-	isReturn      bool
-}
+type label struct{ word, meaning string }
 
 // An entry keeps the first of these words that its remark has. Any other text may name a person.
 var labels = []label{
-	{"退汇手续费", "fee for a return", false},
-	{"退汇", "returned transfer", true},
-	{"退回", "sent back", true},
-	{"退票", "rejected payment", true},
-	{"冲正", "reversal", true},
-	{"退款", "refund", false},
-	{"手续费", "fee", false},
-	{"拨款", "funding", false},
-	{"利息", "interest", false},
-	{"批量", "batch", false},
+	{"退汇手续费", "fee for a return"},
+	{"退汇", "returned transfer"},
+	{"退回", "sent back"},
+	{"退票", "rejected payment"},
+	{"冲正", "reversal"},
+	{"退款", "refund"},
+	{"手续费", "fee"},
+	{"拨款", "funding"},
+	{"利息", "interest"},
+	{"批量", "batch"},
 }
 
 func lookUpLabel(text string) label {
@@ -95,7 +93,7 @@ func (b *Book) explainEntry(e *ledger.BankEntry) []admin.Words {
 		all = append(all, say("It quotes %s.", "附言含参考码 %s。", e.Remark))
 	}
 	all = append(all, say("¥%s was not counted, because %s.", "¥%s 未计入，因为%s。", e.SumOpen(), ExplainWhy(e.Why)))
-	if slices.ContainsFunc(b.Transfers, func(t *ledger.OwnTransfer) bool { return b.findRepeatedShare(e, t) > 0 }) {
+	if b.nameRepeated(e) != nil {
 		all = append(all, say("Its amount is the total of a payment list, a copy or an earlier batch. Ask the bank whether "+
 			"it has paid those orders, perhaps for the second time.", "该金额等于某份付款清单、副本或此前一笔批量扣款的合计。请向银行核实是否支付了这些指令，是否属于重复支付。"))
 	}
@@ -108,25 +106,19 @@ func (b *Book) explainEntry(e *ledger.BankEntry) []admin.Words {
 	return all
 }
 
-// namePaid says what an entry may pay: the transfers that it names, a list or a transfer with its amount, the
-// shares of an earlier batch, the only transfer of its account, or else the placeholder TARGET. It is empty if none fits.
+// namePaid says what an entry pays if it is a payment: the transfers that it names, or else the only transfer, list or
+// earlier batch with its amount. Otherwise it returns the placeholder TARGET.
 func (b *Book) namePaid(e *ledger.BankEntry, transfers []*ledger.OwnTransfer) string {
-	var named, fitting, repeated []string
-	var placeholder string
+	var named, fitting []string
 	for _, t := range transfers {
-		if share := b.findRepeatedShare(e, t); share > 0 {
-			repeated = append(repeated, t.Reference+":"+share.String())
-		}
+		lacks := t.Amount - t.Book.SumAllocated()
+		isNamed := names(e, t) && (e.Transfer != t.Reference || lacks > 0)
 		switch {
-		case t.Incoming != e.Incoming || !t.IsPayable() || !b.fitsAccount(t, e):
-		case names(e, t) && (e.Transfer != t.Reference || t.Book.SumAllocated() < t.Amount):
+		case t.Incoming != e.Incoming, !t.IsPayable(), !isNamed && lacks != e.SumOpen(), !b.fitsAccount(t, e):
+		case isNamed:
 			named = append(named, t.Reference)
-		case t.Amount-t.Book.SumAllocated() == e.SumOpen():
+		default:
 			fitting = append(fitting, t.Reference)
-		case t.Book.SumAllocated() < t.Amount && placeholder == "" && b.isWithPeer(t, e):
-			placeholder = t.Reference
-		case t.Book.SumAllocated() < t.Amount:
-			placeholder = "TARGET"
 		}
 	}
 	for list, unpaid := range b.lists {
@@ -134,16 +126,53 @@ func (b *Book) namePaid(e *ledger.BankEntry, transfers []*ledger.OwnTransfer) st
 			fitting = append(fitting, list)
 		}
 	}
-	if len(named) > len(strings.Fields(e.Remark)) { // A cut reference fits several.
-		return "TARGET"
+	fitting = append(fitting, b.nameRepeated(e)...)
+	switch {
+	case len(named) > 0 && len(named) <= len(strings.Fields(e.Remark)): // A cut reference can fit several.
+		return strings.Join(named, ",")
+	case len(named) == 0 && len(fitting) == 1:
+		return fitting[0]
 	}
-	if len(fitting) > 1 {
-		fitting = []string{"TARGET"}
-	}
-	return cmp.Or(strings.Join(named, ","), strings.Join(fitting, ""), strings.Join(repeated, ","), placeholder)
+	return anyTarget
 }
 
-func (b *Book) adviseReturn(e *ledger.BankEntry, p returnable) admin.BankAdvice {
+// The placeholders that the clerk must replace.
+const (
+	anyTarget = "TARGET"
+	anyOrder  = "ORDER"
+)
+
+// nameRepeated returns the shares of the paid batch that an entry may repeat, as one target, or nothing.
+func (b *Book) nameRepeated(e *ledger.BankEntry) []string {
+	var shares []string
+	var sum money.Amount
+	isPaid := false
+	for _, t := range b.Transfers {
+		if share := b.findRepeatedShare(e, t); share > 0 {
+			shares, sum = append(shares, t.Reference+":"+share.String()), sum+share
+			isPaid = isPaid || t.Book.SumAllocated() > 0
+		}
+	}
+	switch {
+	case !isPaid:
+		return nil
+	case sum != e.Amount:
+		return []string{anyTarget}
+	}
+	return []string{strings.Join(shares, ",")}
+}
+
+// adviseReturn names the payment that an entry returns if it is a return, or else the placeholder ORDER.
+func (b *Book) adviseReturn(e *ledger.BankEntry, paid []returnable) admin.BankAdvice {
+	fitting := slices.DeleteFunc(slices.Clone(paid), func(p returnable) bool {
+		return !names(e, p.of) && (e.Remark != "" || !b.isWithPeer(p.of, e)) || !b.fitsAccount(p.of, e)
+	})
+	if len(fitting) == 0 || len(fitting) > 1 && fitting[1].of != fitting[0].of {
+		return admin.BankAdvice{As: admin.AsReturn, Of: anyOrder, Effect: say(
+			"Choose this only if the bank confirms that a clearing payment has come back, and say which one. Its payer "+
+				"must then pay the amount again.", "仅当银行确认某笔清算付款被退回时才选此项，并指明是哪一笔。付款方须再次支付该金额。")}
+	}
+	p := fitting[0]
 	then := bilingual.Format("The next payment list orders the amount again.", "下一份付款清单将再次列入该金额。")
 	if p.of.Incoming {
 		then = bilingual.Format("The other region then owes the amount again, unless it was an excess.",
@@ -160,31 +189,15 @@ func (b *Book) adviseReturn(e *ledger.BankEntry, p returnable) admin.BankAdvice 
 	return advice
 }
 
-// findReturned returns the payment that an entry may return. Its ID is the placeholder ORDER if several fit.
-func (b *Book) findReturned(e *ledger.BankEntry, paid []returnable) (returnable, bool) {
-	fitting := slices.DeleteFunc(slices.Clone(paid), func(p returnable) bool {
-		mayBeUnnamed := e.Remark == "" && (b.isWithPeer(p.of, e) || lookUpLabel(e.Label).isReturn)
-		return !b.fitsAccount(p.of, e) || !names(e, p.of) && !mayBeUnnamed
-	})
-	if len(fitting) == 0 {
-		return returnable{}, false
-	}
-	first := fitting[0]
-	if len(fitting) > 1 && fitting[1].of != first.of && fitting[1].paid == first.paid && e.Remark == "" {
-		first.id = "ORDER"
-	}
-	return first, true
-}
-
-// advise lists the decisions that fit an open entry's direction, account and reference. paid has what the entry can
-// return. The order is always the same, because only the bank knows which one is right. Each states its condition.
+// advise lists every decision that an open entry's direction allows. paid has what the entry can return. Only the bank
+// knows which one is right, so the order is always the same, and each states its condition.
 func (b *Book) advise(e *ledger.BankEntry, transfers []*ledger.OwnTransfer, paid []returnable) []admin.BankAdvice {
 	var all []admin.BankAdvice
-	if p, found := b.findReturned(e, paid); found {
-		all = append(all, b.adviseReturn(e, p))
+	if len(paid) > 0 {
+		all = append(all, b.adviseReturn(e, paid))
 	}
-	if of := b.namePaid(e, transfers); of != "" {
-		all = append(all, admin.BankAdvice{As: admin.AsPayment, Of: of, Effect: say(
+	if slices.ContainsFunc(b.Transfers, func(t *ledger.OwnTransfer) bool { return t.Incoming == e.Incoming }) {
+		all = append(all, admin.BankAdvice{As: admin.AsPayment, Of: b.namePaid(e, transfers), Effect: say(
 			"Choose this if the money really moved between the regions for one or more transfers. It then counts as paid, "+
 				"and the payee must return any excess.",
 			"如该款项确为统筹区之间的一笔或多笔划款，请选此项。该金额将记为已结，多付的部分须由收款方退回。")})

@@ -159,17 +159,17 @@ func (b *Book) sumLists() {
 	}
 }
 
-// repeatDays is how long after an order a debit with only the amount of its batch may be its repetition.
+// repeatDays is how long after an order or its transfer's last entry a debit may be the repetition of its batch.
 const repeatDays = 90
 
 // listBatches returns the amounts with which one debit has paid an order, or could pay it: the totals of its list and
 // its copies, and the rows without a reference that count for it.
 func (b *Book) listBatches(t *ledger.OwnTransfer, order int) []money.Amount {
 	o := &t.Book.Orders[order-1]
-	if o.List == "" {
-		return nil
+	var amounts []money.Amount
+	if o.List != "" {
+		amounts = append(amounts, b.listed[o.List])
 	}
-	amounts := []money.Amount{b.listed[o.List]}
 	for _, total := range o.CopyTotals {
 		amounts = append(amounts, total.Amount)
 	}
@@ -183,13 +183,23 @@ func (b *Book) listBatches(t *ledger.OwnTransfer, order int) []money.Amount {
 
 // findRepeatedShare returns a transfer's part of a batch that a debit without a reference may pay again, or zero.
 func (b *Book) findRepeatedShare(e *ledger.BankEntry, t *ledger.OwnTransfer) money.Amount {
+	if e.Incoming || e.Remark != "" || e.Transfer != "" {
+		return 0
+	}
+	var share money.Amount
+	var latest date.Date
 	for i, o := range t.Book.Orders {
-		isRecent := e.Day >= date.Of(o.At) && e.Day <= date.Of(o.At).AddDays(repeatDays)
-		if !e.Incoming && e.Remark == "" && isRecent && slices.Contains(b.listBatches(t, i+1), e.Amount) {
-			return o.Amount
+		if e.Day >= date.Of(o.At) && slices.Contains(b.listBatches(t, i+1), e.Amount) {
+			share, latest = share+o.Amount, date.Of(o.At)
 		}
 	}
-	return 0
+	for _, a := range t.Book.Allocations {
+		latest = max(latest, b.entries[a.Entry].Day)
+	}
+	if share == 0 || e.Day > latest.AddDays(repeatDays) || !b.fitsAccount(t, e) {
+		return 0
+	}
+	return share
 }
 
 // listAmounts lists the amounts of a transfer, of its rest, of its orders, and of their lists as batches.

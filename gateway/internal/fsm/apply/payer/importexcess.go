@@ -9,7 +9,6 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
-	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
@@ -76,6 +75,24 @@ func listPeriods(x *journal.Tx, g *ledger.GrantRecord) ([]int, []int) {
 	return years, months
 }
 
+// overuse adds up what is used beyond one kind of limit, over several periods or payments.
+type overuse struct {
+	oldLimit, newLimit money.Amount // 0 for none
+	shown              money.Amount
+	added              money.Amount // by the correction, and paid by the gateway
+}
+
+// count takes what the gateway has paid, and what the row adds to it before and after the correction. An excess of the
+// past is shown only if the correction increases it, because the payer may have changed the limit since.
+func (o *overuse) count(own, old, next money.Amount, isPresent bool) {
+	beyond := func(used, limit money.Amount) money.Amount { return max(used-cmp.Or(limit, used), 0) }
+	before, after := beyond(own+old, o.oldLimit), beyond(own+next, o.newLimit)
+	if isPresent || after > before {
+		o.shown += after
+	}
+	o.added += max(min(own, after-before), 0)
+}
+
 // findGrantExcess is called before a correction is applied. It also returns what the gateway has paid under the grant,
 // but would not have paid with the corrected row. What the old system has paid beyond a limit is not its debt.
 func findGrantExcess(x *journal.Tx, c *correction) (excess, money.Amount) {
@@ -84,49 +101,39 @@ func findGrantExcess(x *journal.Tx, c *correction) (excess, money.Amount) {
 		return over, 0
 	}
 	years, months := listPeriods(x, g)
-	limits := c.findCheckedLimits(x.Format)
-	var paid, overYears, overMonths, overPayments money.Amount
-	for _, year := range years {
+	limits := c.mergeLimits()
+	annual := overuse{oldLimit: g.Terms.AnnualLimit, newLimit: limits.AnnualLimit}
+	monthly := overuse{oldLimit: g.Terms.MonthlyLimit, newLimit: limits.MonthlyLimit}
+	single := overuse{oldLimit: g.Terms.PerPaymentLimit, newLimit: limits.PerPaymentLimit}
+	var paid money.Amount
+	for i, year := range years {
 		own := AmountUsed(x, ledger.GrantUseKey(g.ID, year)) - usedInYear(&c.Old, year)
 		paid += own
-		overYears += beyond(own+usedInYear(&c.New, year), limits.AnnualLimit)
+		annual.count(own, usedInYear(&c.Old, year), usedInYear(&c.New, year), i == len(years)-1)
 	}
 	if c.New.Status.Final() {
 		return over.with("status", paid), paid
 	}
-	for _, month := range months {
+	for i, month := range months {
 		own := AmountUsed(x, ledger.MonthUseKey(g.ID, month)) - usedInMonth(&c.Old, month)
-		overMonths += beyond(own+usedInMonth(&c.New, month), limits.MonthlyLimit)
+		monthly.count(own, usedInMonth(&c.Old, month), usedInMonth(&c.New, month), i == len(months)-1)
 	}
-	if x.Format >= ledger.FormatBills && limits.PerPaymentLimit != c.Old.Grant.Terms.PerPaymentLimit {
+	if x.Format >= ledger.FormatBills && single.newLimit != single.oldLimit {
 		for _, h := range listHolds(x, g) {
-			overPayments += beyond(h.Counted, limits.PerPaymentLimit)
+			single.count(h.Counted, 0, 0, false)
 		}
 	}
-	overWallet := cmp.Or(c.replay, new(walletReplay)).excess
+	wallet := cmp.Or(c.replay, new(walletReplay)).excess
 	if c.continues {
-		overWallet = g.Reserve.Overdrawn - g.Reserve.Left - c.addedToWallet()
+		wallet = g.Reserve.Overdrawn - g.Reserve.Left - c.addedToWallet()
 	}
-	over = over.with(perPaymentLimit, overPayments).with(monthlyLimit, overMonths).with(annualLimit, overYears)
-	return over.with("wallet_left", overWallet), min(paid, max(overPayments, overMonths, overYears, overWallet))
-}
-
-// findCheckedLimits omits a limit that the payer has set since, because earlier payments were not bound by it.
-func (c *correction) findCheckedLimits(format int) grant.Terms {
-	t, file := c.mergeLimits(), &c.New.Grant.Terms
-	omit := func(limit *money.Amount, stated money.Amount) {
-		if format >= ledger.FormatBills && *limit != stated {
-			*limit = 0
-		}
+	added := max(single.added, monthly.added, annual.added)
+	if earlier := x.FindAlarm(ledger.AlarmCorrectionExcess, g.ID); earlier != nil && added > 0 {
+		added += earlier.Amount
 	}
-	omit(&t.PerPaymentLimit, file.PerPaymentLimit)
-	omit(&t.MonthlyLimit, file.MonthlyLimit)
-	omit(&t.AnnualLimit, file.AnnualLimit)
-	return t
+	over = over.with(perPaymentLimit, single.shown).with(monthlyLimit, monthly.shown).with(annualLimit, annual.shown)
+	return over.with("wallet_left", wallet), min(paid, max(added, wallet))
 }
-
-// beyond takes 0 for no limit.
-func beyond(used, limit money.Amount) money.Amount { return max(used-cmp.Or(limit, used), 0) }
 
 func usedInYear(row *ledger.ImportRow, year int) money.Amount {
 	if row.AsOf.Year() != year {
