@@ -71,7 +71,7 @@ func (m Module) Run(ctx context.Context, socket string) error {
 			return errors.Join(err, l.Close())
 		}
 	}
-	s.m.Logger.InfoContext(ctx, "key module started", slog.String("socket", socket))
+	s.m.Logger.LogAttrs(ctx, slog.LevelInfo, "key module started", slog.String("socket", socket))
 	if m.Started != nil {
 		m.Started(ctx, s.m.Logger)
 	}

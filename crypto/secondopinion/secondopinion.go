@@ -302,7 +302,7 @@ func (o *Opinion) reportDisagreement(p *peer, message, sig []byte, accepts bool)
 	}
 	keep := o.rememberDisagreement(o.disagreementID(p, message, sig))
 	o.metrics.disagreements.Inc()
-	o.config.Logger.ErrorContext(context.Background(), "engines_disagree",
+	o.config.Logger.LogAttrs(context.Background(), slog.LevelError, "engines_disagree",
 		slog.String("peer", found.Peer),
 		slog.String("digest", hex.EncodeToString(found.Digest[:])),
 		slog.String("chosen", found.Chosen),
@@ -313,7 +313,7 @@ func (o *Opinion) reportDisagreement(p *peer, message, sig []byte, accepts bool)
 	err := o.config.Sink.Keep(found)
 	if err != nil {
 		o.metrics.lost.Inc()
-		o.config.Logger.ErrorContext(context.Background(), "disagreement_not_kept",
+		o.config.Logger.LogAttrs(context.Background(), slog.LevelError, "disagreement_not_kept",
 			slog.String("peer", found.Peer), slog.String("error", err.Error()))
 	}
 	return ErrDisagreement
