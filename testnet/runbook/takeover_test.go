@@ -93,7 +93,7 @@ func (f *federation) correctBindings(g client.Grant) {
 	f.run("", f.as(operator, r.nodes[1], check), change)
 	f.withApproval(r, operator, secondOperator, run,
 		"gateway acts show ACT > shown\ngateway acts approve ACT --digest DIGEST")
-	f.run("", "cat shown", "GJ2025000342: "+change, "too early")
+	f.run("", "cat shown", "GJ2025000342: .*"+change, "too early")
 	for _, want := range []string{"corrected.*: 1", "unchanged.*: 1"} {
 		f.run("", f.as(operator, r.nodes[1], run), want)
 		f.awaitImportedBalances("4900.00,50.00")
@@ -101,6 +101,8 @@ func (f *federation) correctBindings(g client.Grant) {
 	if must(f.t, f.call(r, http.MethodGet, "/v1/grants/"+g.GrantID, "", &g)); g.LimitLeft != "130.00" {
 		f.t.Errorf("the corrected wallet is %+v", g)
 	}
+	f.run("", f.as(operator, r.nodes[0], "! gateway alarms list"), "correction_incomplete") // The file has one row.
+	f.resolveAlarms()
 }
 
 func (f *federation) awaitImportedBalances(want string) {
