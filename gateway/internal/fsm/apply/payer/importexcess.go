@@ -82,6 +82,13 @@ type overuse struct {
 	added              money.Amount // by the correction, and paid by the gateway
 }
 
+func newOveruse(old, next, merged money.Amount) overuse {
+	if merged != next {
+		old = merged // The payer's own limit stays.
+	}
+	return overuse{oldLimit: old, newLimit: merged}
+}
+
 // count takes what the gateway has paid, and what the row adds to it before and after the correction. An excess of the
 // past is shown only if the correction increases it, because the payer may have changed the limit since.
 func (o *overuse) count(own, old, next money.Amount, isPresent bool) {
@@ -101,10 +108,10 @@ func findGrantExcess(x *journal.Tx, c *correction) (excess, money.Amount) {
 		return over, 0
 	}
 	years, months := listPeriods(x, g)
-	limits := c.mergeLimits()
-	annual := overuse{oldLimit: g.Terms.AnnualLimit, newLimit: limits.AnnualLimit}
-	monthly := overuse{oldLimit: g.Terms.MonthlyLimit, newLimit: limits.MonthlyLimit}
-	single := overuse{oldLimit: g.Terms.PerPaymentLimit, newLimit: limits.PerPaymentLimit}
+	old, next, merged := c.Old.Grant.Terms, c.New.Grant.Terms, c.mergeLimits()
+	annual := newOveruse(old.AnnualLimit, next.AnnualLimit, merged.AnnualLimit)
+	monthly := newOveruse(old.MonthlyLimit, next.MonthlyLimit, merged.MonthlyLimit)
+	single := newOveruse(old.PerPaymentLimit, next.PerPaymentLimit, merged.PerPaymentLimit)
 	var paid money.Amount
 	for i, year := range years {
 		own := AmountUsed(x, ledger.GrantUseKey(g.ID, year)) - usedInYear(&c.Old, year)
@@ -127,12 +134,12 @@ func findGrantExcess(x *journal.Tx, c *correction) (excess, money.Amount) {
 	if c.continues {
 		wallet = g.Reserve.Overdrawn - g.Reserve.Left - c.addedToWallet()
 	}
-	added := max(single.added, monthly.added, annual.added)
+	added := min(paid, max(single.added, monthly.added, annual.added))
 	if earlier := x.FindAlarm(ledger.AlarmCorrectionExcess, g.ID); earlier != nil && added > 0 {
 		added += earlier.Amount
 	}
 	over = over.with(perPaymentLimit, single.shown).with(monthlyLimit, monthly.shown).with(annualLimit, annual.shown)
-	return over.with("wallet_left", wallet), min(paid, max(added, wallet))
+	return over.with("wallet_left", wallet), max(added, min(paid, wallet))
 }
 
 func usedInYear(row *ledger.ImportRow, year int) money.Amount {
