@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+
 	"gongji/gateway/internal/support/lists"
 )
 

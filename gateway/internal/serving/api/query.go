@@ -4,8 +4,9 @@ package api
 
 import (
 	"cmp"
-	"gongji/gateway/internal/support/lists"
 	"net/url"
+
+	"gongji/gateway/internal/support/lists"
 )
 
 // readQuery refuses unknown parameters: a filter with a misspelt name would give totals of everything.

@@ -153,9 +153,9 @@ func (b *Book) listReturnable(t *ledger.OwnTransfer, e *ledger.BankEntry) []retu
 
 // rankReturnable lists the payments that an entry can return: those of the transfer that it names, and then the most
 // similar amounts.
-func (b *Book) rankReturnable(e *ledger.BankEntry, transfers []*ledger.OwnTransfer) []returnable {
+func (b *Book) rankReturnable(e *ledger.BankEntry) []returnable {
 	var all []returnable
-	for _, t := range transfers {
+	for _, t := range slices.Backward(b.Transfers) {
 		all = append(all, b.listReturnable(t, e)...)
 	}
 	distance := func(r returnable) money.Amount { return max(r.paid-e.SumOpen(), e.SumOpen()-r.paid) }
@@ -173,7 +173,7 @@ func (b *Book) DescribeEntries(month date.Date, out *admin.Clearing) {
 	})
 	out.Returnable = map[string][]admin.BankShare{}
 	for _, e := range b.open[:min(len(b.open), UnidentifiedMax)] {
-		paid := b.rankReturnable(e, recent)
+		paid := b.rankReturnable(e)
 		for _, r := range paid[:min(len(paid), choicesMax)] {
 			out.Returnable[e.ID] = append(out.Returnable[e.ID], admin.BankShare{ID: r.id, Amount: r.paid.String()})
 		}

@@ -109,7 +109,8 @@ func (m *month) followAdvice(serial, want string, explanation ...string) {
 	open := m.ReadStatement(fuzhou).Unidentified
 	e := open[slices.IndexFunc(open, func(e admin.BankEntry) bool { return e.Serial == serial })]
 	wantText(m.Country, e.Explanation, explanation...)
-	targets := slices.DeleteFunc([]string{findAdvice(m.Country, fuzhou, serial, want).Of}, func(of string) bool { return of == "" })
+	advice := findAdvice(m.Country, fuzhou, serial, want)
+	targets := slices.DeleteFunc([]string{advice.Of}, func(of string) bool { return of == "" })
 	m.Must(m.Decide(fuzhou, serial, want, targets...))
 }
 

@@ -196,7 +196,7 @@ func (b *Book) findRepeatedShare(e *ledger.BankEntry, t *ledger.OwnTransfer) mon
 	for _, a := range t.Book.Allocations {
 		latest = max(latest, b.entries[a.Entry].Day)
 	}
-	if share == 0 || e.Day > latest.AddDays(repeatDays) || !b.fitsAccount(t, e) {
+	if share == 0 || e.Day > latest.AddDays(repeatDays) || !b.fitsAccount(t, e) && !b.isAccountOf(e.Account, b.in.Self) {
 		return 0
 	}
 	return share

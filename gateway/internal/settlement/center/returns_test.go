@@ -68,6 +68,8 @@ func (p *payer) play(step string) {
 		}
 	case "other":
 		p.Must(p.Decide(fuzhou, rest, admin.AsOther))
+	case "cancel": // No copy of the list was paid.
+		p.Must(p.Decide(fuzhou, p.reference+"-0", admin.AsCancel))
 	case "confirm":
 		round := p.FindTransfer(fuzhou, beijing).Round
 		c, err := p.Regions[fuzhou].PlanConfirmation(p.T.Context(), round, beijing, 400_00, rest)
@@ -119,8 +121,8 @@ func TestReturnsInAnyOrderMatchTheBank(t *testing.T) {
 			complete,
 		"after a confirmation": "debit 400, reverse, confirm typo, credit 400, alarm, reverse, list nothing, payment 1, " +
 			"return 2 of 1" + unpaid,
-		"a corrected confirmation": "list 400.00, confirm typo, reverse, list 400.00 copy, debit 400, credit 400, reverse" +
-			unpaid,
+		"a corrected confirmation": "list 400.00, confirm typo, reverse, list 400.00 copy, debit 400, credit 400, " +
+			"reverse, list nothing, cancel" + unpaid,
 		"a confirmation without a list": "confirm typo, reverse, list nothing, debit 400" + complete,
 		"a payment without a list":      "debit 400, reverse, list nothing, other 1, list nothing",
 		"an assigned payment": "debit 400 bare, confirm 1, reverse, list nothing, debit 400, credit 400, payment 2, " +
@@ -128,7 +130,7 @@ func TestReturnsInAnyOrderMatchTheBank(t *testing.T) {
 		"a confirmed batch": "list 400.00, confirm typo, credit 395, no-return 1 of 1:5, alarm, reverse, other 1, " +
 			"reverse" + unpaid,
 		"confirmed, with two fees": "list 400.00, confirm typo, debit 210, debit 190, credit 185, credit 205, payment 1, " +
-			"payment 2, return 3 of 1:5, due 210.00 returned, return 4 of 1:5" + unpaid,
+			"payment 2, return 3 of 1:5, due 210.00 partial, alarm, return 4 of 1:5" + unpaid,
 		"confirmed, with an unlisted part": "confirm typo, debit 100, credit 100, payment 1, return 2 of 1, list nothing",
 		"an assigned part":                 "debit 100 bare kept, confirm 1, due 100.00 partial, list 300.00",
 	} {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"golang.org/x/text/transform"
+
 	"gongji/gateway/internal/support/lists"
 )
 
