@@ -24,10 +24,14 @@ type BankEntry struct {
 	Whole string `json:"whole,omitempty"`
 	Fee   string `json:"fee,omitempty"` // what the bank has kept of a return
 
-	Label string `json:"label,omitempty"` // the bank's word for the kind of row, such as 退汇
-	// Explanation says what an open entry is and why it does not count. Advice has the decisions that may fit.
-	Explanation []Words      `json:"explanation,omitempty"`
-	Advice      []BankAdvice `json:"advice,omitempty"`
+	Label string    `json:"label,omitempty"` // the bank's word for the kind of row, such as 退汇
+	Help  *BankHelp `json:"help,omitempty"`
+}
+
+// BankHelp explains an open entry.
+type BankHelp struct {
+	Explanation []Words      `json:"explanation"`
+	Advice      []BankAdvice `json:"advice"`
 }
 
 // BankAdvice is a decision that may be right for an open entry.

@@ -3,6 +3,7 @@ package accounts
 // This file prints a month's statement for a clerk: the totals and the next step come first.
 
 import (
+	"cmp"
 	"strings"
 
 	"gongji/gateway/client/admin"
@@ -46,10 +47,11 @@ func formatStatement(v cli.Voice, s *admin.Clearing, all bool) string {
 func formatOpenEntry(v cli.Voice, e *admin.BankEntry) string {
 	head := bilingual.Format("Open entry %s, ¥%s, serial number %s", "待处理流水 %s，¥%s，银行流水号 %s", e.ID, e.Amount, e.Serial)
 	lines := []string{sayIndented(v, "", head)}
-	for _, w := range e.Explanation {
+	help := cmp.Or(e.Help, new(admin.BankHelp))
+	for _, w := range help.Explanation {
 		lines = append(lines, sayIndented(v, "  ", bilingual.Text{EN: w.EN, ZH: w.ZH}))
 	}
-	for _, a := range e.Advice {
+	for _, a := range help.Advice {
 		decision := strings.TrimSuffix(e.ID+"="+a.As+":"+a.Of, ":")
 		command := bilingual.Format("Run gateway clearing assign %s", "执行 gateway clearing assign %s", decision)
 		lines = append(lines, sayIndented(v, "  - ", command))

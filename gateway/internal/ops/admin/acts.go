@@ -89,7 +89,7 @@ func (s *Server) makeChange(w http.ResponseWriter, q *http.Request, r *route) (a
 func (s *Server) storeChange(q *http.Request, needs duty, c *change) (*admin.PendingAct, error) {
 	body, err := encodeRequest(c.request)
 	if err != nil || len(body) > access.ActBodyMax {
-		return nil, refuseWith(code.InvalidRequest, "The request body is too large for an approval request.",
+		return nil, refuseInvalid("The request body is too large for an approval request.",
 			"请求内容超过双人操作的上限。")
 	}
 	path := url.URL{Path: q.URL.Path} // written anew too, and without a query, which no such call reads

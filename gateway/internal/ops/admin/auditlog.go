@@ -62,6 +62,8 @@ func (s *Server) showCheckpoint(w http.ResponseWriter, q *http.Request) (any, er
 	case newest == nil:
 		return nil, refuse(code.NotFound)
 	default:
-		return sendFile(w, "application/json", archive.EncodeCheckpoint(newest))
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = w.Write(archive.EncodeCheckpoint(newest))
+		return ownAnswer{}, nil
 	}
 }

@@ -42,7 +42,7 @@ func (s *Server) instructTransfers(_ http.ResponseWriter, q *http.Request) (any,
 	ctx, format := q.Context(), q.URL.Query().Get("format")
 	write := map[string]spreadsheet.PageWriter{"xlsx": spreadsheet.WriteSheet, "csv": spreadsheet.WriteCSV}[format]
 	if write == nil && format != "" {
-		return nil, refuseWith(code.InvalidRequest, "The format must be xlsx or csv.", "格式应为 xlsx 或 csv。")
+		return nil, refuseInvalid("The format must be xlsx or csv.", "格式应为 xlsx 或 csv。")
 	}
 	list, c, err := s.Exchange.Clearer().Bank().PlanList(ctx)
 	if err != nil || len(list.Payments) == 0 {
@@ -119,7 +119,7 @@ func readUpload(w http.ResponseWriter, q *http.Request) (*admin.StatementUpload,
 			"The statement is larger than 8 MiB, or its mapping is larger than 256 KiB. Export a shorter period.",
 			"对账单超过 8 MiB，或其映射超过 256 KiB。请缩短导出期间。")
 	case err != nil:
-		return nil, refuseWith(code.InvalidRequest,
+		return nil, refuseInvalid(
 			"The upload is incomplete or invalid. Send a JSON object with the statement in base64 in the field file.",
 			"上传的内容不完整或无效。请发送 JSON 对象，并在 file 字段中以 base64 提供对账单。")
 	}
@@ -140,7 +140,7 @@ func parseStatement(ctx context.Context, in *admin.StatementUpload) (bankfile.St
 	case err == nil:
 		return statement, &about, nil
 	case ctx.Err() != nil:
-		return statement, nil, refuseWith(code.InvalidRequest,
+		return statement, nil, refuseInvalid(
 			"The statement took too long to read. Export a shorter period.",
 			"读取对账单用时过长，请缩短导出期间。")
 	}
@@ -216,7 +216,7 @@ func (s *Server) assignEntries(w http.ResponseWriter, q *http.Request) (*change,
 	}
 	var in admin.Assignment
 	if decodeBody(w, q, assignmentMax, &in) != nil || len(in.Decisions) == 0 {
-		return nil, refuseWith(code.InvalidRequest,
+		return nil, refuseInvalid(
 			"The request is invalid or larger than 500 KiB. Send a JSON object with 1 to 1,000 items in the field decisions.",
 			"请求无效或超过 500 KiB。请发送 JSON 对象，并在 decisions 字段中提供 1 至 1000 项决定。")
 	}

@@ -42,7 +42,7 @@ func refuseClearing(err error) error {
 		clearing.ErrTransfer, clearing.ErrReference, clearing.ErrNotStopped, clearing.ErrCloseOut, clearing.ErrItem,
 		clearing.ErrEnd, center.ErrNotDisputed, center.ErrCorrection,
 	}, error(why)) {
-		return refuseWith(code.InvalidRequest, en, zh)
+		return refuseInvalid(en, zh)
 	}
 	return refuseWith(code.WrongState, en, zh)
 }
@@ -151,7 +151,7 @@ func (s *Server) judgeRound(event, why string) func(http.ResponseWriter, *http.R
 		case why == ledger.RoundAccepted && (ledger.IsSettlementID(in.Round) || strings.Contains(in.Round, "/")):
 			return s.acceptAtCenter(q.Context(), in)
 		case why == ledger.RoundRejected && ledger.IsSettlementID(in.Round):
-			err = refuseWith(code.InvalidRequest, "A settlement cannot be rejected, because the other regions pay it. If "+
+			err = refuseInvalid("A settlement cannot be rejected, because the other regions pay it. If "+
 				"it is pending, wait. If it is disputed, send the file of gateway clearing export to the federation "+
 				"authority, and then run gateway clearing accept if you agree to pay.",
 				"结算单不能作废，因为其他统筹区将按其付款。如尚待确认，请等待；如有争议，请将 gateway clearing export 导出的文件"+
@@ -199,7 +199,7 @@ func (s *Server) settleIrregular(w http.ResponseWriter, q *http.Request) (*chang
 		return nil, err
 	}
 	if bookentry.HoldsIdentity(in.Reference) {
-		return nil, refuseWith(code.InvalidRequest, "The reference contains an identity number. Remove it.",
+		return nil, refuseInvalid("The reference contains an identity number. Remove it.",
 			"凭证号中含有身份证号，请删去。")
 	}
 	c, err := s.Exchange.Clearer().PlanSettlement(q.Context(), in.ID, in.As, in.Reference)

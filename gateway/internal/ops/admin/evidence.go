@@ -48,7 +48,9 @@ func (s *Server) sendEvidence(w http.ResponseWriter, r *http.Request) (any, erro
 	if err != nil {
 		return nil, s.refuseEvidence(r.Context(), err)
 	}
-	return sendFile(w, "application/json", append(bundle, '\n'))
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write(append(bundle, '\n')) //nolint:gosec // JSON of this node's own making, served as nothing else
+	return ownAnswer{}, nil
 }
 
 // showTrace returns the trace of a payment, also in the payer's home region.

@@ -53,7 +53,10 @@ func (s *Server) checkCorrectionFormat(isCorrection bool) error {
 func (s *Server) requestImport(w http.ResponseWriter, q *http.Request) (any, error) {
 	ctx := q.Context()
 	var in admin.GrantImport
-	c, err := s.readImport(w, q, &in)
+	if decodeBody(w, q, grantImportMax, &in) != nil {
+		in.Parts = nil // readImport refuses this.
+	}
+	c, err := s.readImport(q, &in)
 	if err != nil {
 		return nil, err
 	}
@@ -81,16 +84,14 @@ func (s *Server) findImport(ctx context.Context, id string) (*ledger.ImportRecor
 	})
 }
 
-func (s *Server) readImport(
-	w http.ResponseWriter, q *http.Request, in *admin.GrantImport,
-) (*ledger.ApproveImport, error) {
+func (s *Server) readImport(q *http.Request, in *admin.GrantImport) (*ledger.ApproveImport, error) {
 	if err := s.checkImportFormat(); err != nil {
 		return nil, err
 	}
-	invalid := refuseWith(code.InvalidRequest,
+	invalid := refuseInvalid(
 		"Send 1 to 4,000 parts, each with its digest and the totals of 1 to 250 rows. See docs/takeover.md.",
 		"请提交 1 至 4000 批，每批包含摘要和 1 至 250 行的合计，见 docs/takeover.zh-CN.md。")
-	if decodeBody(w, q, grantImportMax, in) != nil || len(in.Parts) == 0 || len(in.Parts) > ledger.ImportPartsMax {
+	if len(in.Parts) == 0 || len(in.Parts) > ledger.ImportPartsMax {
 		return nil, invalid
 	}
 	if err := s.checkImportPlatform(in.Platform); err != nil {
@@ -131,7 +132,7 @@ func (s *Server) checkImportPlatform(name string) error {
 	if name == "" {
 		return nil
 	}
-	return refuseWith(code.InvalidRequest,
+	return refuseInvalid(
 		"The region has no key of this platform. Check --platform with gateway platforms list.",
 		"本统筹区没有该平台的密钥。请用 gateway platforms list 核对 --platform。")
 }
@@ -168,7 +169,7 @@ func (s *Server) readPart(w http.ResponseWriter, q *http.Request) (*grantimport.
 	if rows.DisallowUnknownFields(); err != nil || rows.Decode(&o.Rows) != nil || len(o.Rows) == 0 ||
 		len(o.Rows) > ledger.ImportRowsMax || len(in.Unavailable) > federation.MembersMax ||
 		in.DryRun != (in.ImportID == "") || len(in.Changes) > len(o.Rows) {
-		return nil, refuseWith(code.InvalidRequest,
+		return nil, refuseInvalid(
 			"Send 1 to 250 rows, with either import_id or dry_run. See docs/takeover.md.",
 			"请提交 1 至 250 行，并填写 import_id 或 dry_run 之一，见 docs/takeover.zh-CN.md。")
 	}

@@ -28,7 +28,7 @@ const (
 )
 
 func refuseChanges() error {
-	return refuseWith(code.InvalidRequest,
+	return refuseInvalid(
 		"Send correct with the changes as a dry run has returned them: at most 1,000 in a list, or else with each part.",
 		"请填写 correct，并按试运行返回的内容提交更正：至多 1000 项可用列表提交，更多时须随各批提交。")
 }

@@ -51,7 +51,7 @@ func (s *Server) enterLifeEvents(w http.ResponseWriter, q *http.Request) (any, e
 	}
 	var in admin.LifeEvents
 	if decodeBody(w, q, lifeBodyMax, &in) != nil || len(in.Events) == 0 || len(in.Events) > ledger.LifeEventsMax {
-		return nil, refuseWith(code.InvalidRequest, `Send {"events": […]} with 1 to 128 events. Their fields are the `+
+		return nil, refuseInvalid(`Send {"events": […]} with 1 to 128 events. Their fields are the `+
 			"strings number, kind, id_type, id_number, name, new_id_type, new_id_number and new_name.",
 			`请提交 {"events": […]}，每次 1 至 128 笔。字段均为字符串：number、kind、id_type、id_number、name、`+
 				"new_id_type、new_id_number、new_name。")

@@ -36,7 +36,7 @@ const (
 func parseSearch(in admin.Search) (*wirepb.Search, error) {
 	ask := &wirepb.Search{Word: strings.TrimSpace(in.Word), Institution: strings.TrimSpace(in.Institution), Day: in.Day}
 	if ask.GetWord() == "" && (ask.GetInstitution() == "" || in.Day == "") || len(in.Word) > search.WordMax {
-		return nil, refuseWith(code.InvalidRequest,
+		return nil, refuseInvalid(
 			"Specify an identity number, or the ID of a bill, visit, payment, hold or refund. You can also specify an "+
 				"institution and a date.",
 			"请提供证件号码、单据号、就诊号、支付号、冻结号或退费号；或同时提供机构编码和日期。")
@@ -48,7 +48,7 @@ func parseSearch(in admin.Search) (*wirepb.Search, error) {
 		yuan, fen, _ := strings.Cut(in.Amount, ".")
 		amount, err := money.Parse(yuan + "." + fen + "00"[min(len(fen), 2):])
 		if err != nil || amount <= 0 {
-			return nil, refuseWith(code.InvalidRequest, "The amount must be in yuan, for example 300.50.",
+			return nil, refuseInvalid("The amount must be in yuan, for example 300.50.",
 				"金额以元为单位，如 300.50。")
 		}
 		ask.Amount = amount.Fen()
@@ -63,7 +63,7 @@ func parseSearch(in admin.Search) (*wirepb.Search, error) {
 func parseDay(text string) (date.Date, error) {
 	day, err := date.Parse(text)
 	if text != "" && err != nil {
-		return 0, refuseWith(code.InvalidRequest, "The date must have the format YYYY-MM-DD.", "日期格式为 YYYY-MM-DD。")
+		return 0, refuseInvalid("The date must have the format YYYY-MM-DD.", "日期格式为 YYYY-MM-DD。")
 	}
 	return day, nil
 }
@@ -74,7 +74,7 @@ func (s *Server) parseVisitRegion(text string) (string, error) {
 	where := in.ResolveRegion(strings.TrimSpace(text))
 	matches := func(r federation.Region) bool { return where == string(r) || where == province.Of(string(r)) }
 	if where != "" && !matches(federation.Region(s.Config.Region)) && !slices.ContainsFunc(in.Peers(), matches) {
-		return "", refuseWith(code.InvalidRequest,
+		return "", refuseInvalid(
 			"The region must be the code of this region or of a peer, or the first two digits of such a code for a "+
 				"province. See gateway links list.",
 			"就医地须为本统筹区或对端统筹区的代码，或其前两位（省份），请用 gateway links list 核对。")
@@ -102,7 +102,7 @@ func (s *Server) findPayments(ctx context.Context, in admin.Search) (admin.Findi
 
 func (s *Server) listNewest(ctx context.Context, in admin.Search) (admin.Findings, error) {
 	if !search.IsList(in.List, in.Before) || in != (admin.Search{List: in.List, Before: in.Before}) {
-		return admin.Findings{}, refuseWith(code.InvalidRequest,
+		return admin.Findings{}, refuseInvalid(
 			"Set list to all or to a payment's status. The only other field can be before, with next of the previous page.",
 			"list 应为 all 或支付的某个状态。此外只能传入 before，其值为上一页的 next。")
 	}
@@ -193,7 +193,7 @@ func parsePaymentID(word string) (string, error) {
 	if id := search.PaymentOf(word); id != "" {
 		return id, nil
 	}
-	return "", refuseWith(code.InvalidRequest,
+	return "", refuseInvalid(
 		"That is not the ID of a payment, hold or refund. Search for the payment first to find its ID.",
 		"这不是支付号、冻结号或退费号，请先查询。")
 }

@@ -11,7 +11,6 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
@@ -67,7 +66,7 @@ func (s *Server) readPeople(w http.ResponseWriter, r *http.Request) (config.Peop
 		err = s.checkOtherForms(people)
 	}
 	if err != nil {
-		return people, nil, refuseWith(code.InvalidRequest, err.Error(), "人员文件不正确："+err.Error())
+		return people, nil, refuseInvalid(err.Error(), "人员文件不正确："+err.Error())
 	}
 	return people, checked, nil
 }

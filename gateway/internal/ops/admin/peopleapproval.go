@@ -30,7 +30,7 @@ func (s *Server) describePeople(sent config.People, checked []listedPerson) (led
 			Rows: 1, Balance: f.Balance, Opening: f.Opening, Largest: max(f.Balance, f.Opening),
 		})
 		if max(part.Totals.Balance, part.Totals.Opening) > partSumMax {
-			return part, refuseWith(code.InvalidRequest, "The balances are implausibly large. Check their unit.",
+			return part, refuseInvalid("The balances are implausibly large. Check their unit.",
 				"余额合计过大，请核对金额单位。")
 		}
 	}
@@ -56,7 +56,7 @@ func (s *Server) requestPeople(w http.ResponseWriter, q *http.Request) (any, err
 	if err = cmp.Or(s.requireBook(), err); err != nil {
 		return nil, err
 	}
-	invalid := refuseWith(code.InvalidRequest, "Send 1 to 4,000 parts, as /admin/v1/people/check has returned them.",
+	invalid := refuseInvalid("Send 1 to 4,000 parts, as /admin/v1/people/check has returned them.",
 		"请按 /admin/v1/people/check 返回的内容提交 1 至 4000 批。")
 	var in admin.PeopleImport
 	if decodeBody(w, q, grantImportMax, &in) != nil || len(in.Parts) == 0 || len(in.Parts) > ledger.ImportPartsMax {
@@ -102,7 +102,7 @@ func (s *Server) admitPeople(q *http.Request, sent config.People, checked []list
 	}
 	list := cmp.Or(q.URL.Query().Get("import_id"), s.nameList(part))
 	if !listName.MatchString(list) {
-		return "", refuseWith(code.InvalidRequest, "import_id must be the one that /admin/v1/people/imports has returned.",
+		return "", refuseInvalid("import_id must be the one that /admin/v1/people/imports has returned.",
 			"import_id 须为 /admin/v1/people/imports 返回的编号。")
 	}
 	if isNeeded, failed := s.needsApproval(); !isNeeded || failed != nil {

@@ -76,8 +76,11 @@ declare namespace api {
     whole?: string;
     fee?: string;
     label?: string;
-    explanation?: Words[];
-    advice?: BankAdvice[];
+    help?: BankHelp | null;
+  }
+  interface BankHelp {
+    explanation: Words[];
+    advice: BankAdvice[];
   }
   interface BankOrder {
     id: string;

@@ -31,7 +31,7 @@ func findOpenEntry(w *countrytest.Country, at federation.Region, serial string) 
 
 func findAdvice(w *countrytest.Country, at federation.Region, serial, as string) admin.BankAdvice {
 	w.T.Helper()
-	all := findOpenEntry(w, at, serial).Advice
+	all := findOpenEntry(w, at, serial).Help.Advice
 	i := slices.IndexFunc(all, func(a admin.BankAdvice) bool { return a.As == as })
 	if i < 0 {
 		w.T.Fatalf("%s lacks the advice %s: %+v", serial, as, all)
@@ -165,7 +165,7 @@ func TestReturnFeeIsCalledAFee(t *testing.T) {
 		w.WantList(fuzhou, "400.00")
 		returnFirstOrder(w, reference)
 		w.Must(w.Match(fuzhou, fuzhou, entry("3", stranger, -5_00, "退汇手续费 "+reference)))
-		wantText(w, findOpenEntry(w, fuzhou, "3").Explanation, "fee for a return")
+		wantText(w, findOpenEntry(w, fuzhou, "3").Help.Explanation, "fee for a return")
 		takeAdvice(w, fuzhou, "3", admin.AsOther)
 		w.WantList(fuzhou, "400.00")
 	})
@@ -194,7 +194,7 @@ func TestTwinIsOfAnotherDownload(t *testing.T) {
 			x, y := dropSerial(first, fmt.Sprintf("%d400.00", n+1)), dropSerial(first, fmt.Sprintf("%d800.00", n+1))
 			w.Must(w.Match(beijing, beijing, first))
 			w.Must(w.Match(beijing, beijing, x, y))
-			wantText(w, findOpenEntry(w, beijing, x.Serial).Explanation, "3 entries have", first.Serial)
+			wantText(w, findOpenEntry(w, beijing, x.Serial).Help.Explanation, "3 entries have", first.Serial)
 			wantCondition(w, beijing, x.Serial, admin.AsPayment)
 		}
 	})

@@ -32,7 +32,7 @@ func TestAdviceForABatchThatIsPaidAgain(t *testing.T) {
 		if c.Steps[0].Transfer == "" {
 			w.T.Error("the approver of other business is not warned of the transfers")
 		}
-		wantText(w, e.Explanation, "perhaps for the second time")
+		wantText(w, e.Help.Explanation, "perhaps for the second time")
 		takeAdvice(w, beijing, "B", admin.AsPayment)
 		if alarms := w.ReadBook(beijing).ListAlarms(time.Now()); len(alarms) != len(list) {
 			w.T.Errorf("each transfer must be overpaid: %v", alarms)

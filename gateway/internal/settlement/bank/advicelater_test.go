@@ -35,8 +35,8 @@ func TestReturnOfLastMonthIsAdvised(t *testing.T) {
 		var shown admin.Clearing
 		w.ReadBook(beijing).DescribeEntries(january, &shown)
 		e := shown.Unidentified[0]
-		if !slices.ContainsFunc(e.Advice, func(a admin.BankAdvice) bool { return a.As == admin.AsReturn }) {
-			w.T.Errorf("no return is advised. The page can choose %v, and the advice is %+v", shown.Returnable[e.ID], e.Advice)
+		if !slices.ContainsFunc(e.Help.Advice, func(a admin.BankAdvice) bool { return a.As == admin.AsReturn }) {
+			w.T.Errorf("no return is advised. The page has %v, and the advice is %+v", shown.Returnable[e.ID], e.Help)
 		}
 		w.Must(w.Decide(beijing, "R", admin.AsReturn, w.FindTransfer(beijing, chengdu).Reference+"-1"))
 	})

@@ -38,11 +38,12 @@ func TestRowThatIsPaidAgainWithoutRemarkIsAdvised(t *testing.T) {
 					at, row = chengdu, entry("X", beijing, 400_00, "医保清算")
 				}
 				w.Must(w.Match(at, at, row))
-				if e := findOpenEntry(w, at, "X"); len(e.Advice) == 1 {
-					c, err := w.Regions[at].Bank().PlanDecisions(w.T.Context(), []admin.BankDecision{{ID: e.ID, As: e.Advice[0].As}})
+				if e := findOpenEntry(w, at, "X"); len(e.Help.Advice) == 1 {
+					only := admin.BankDecision{ID: e.ID, As: e.Help.Advice[0].As}
+					c, err := w.Regions[at].Bank().PlanDecisions(w.T.Context(), []admin.BankDecision{only})
 					w.Must(err)
 					w.Put(at, c)
-					w.T.Errorf("the only advice is %s. The approver is warned of %q, and the alarms are %v", e.Advice[0].As,
+					w.T.Errorf("the only advice is %s. The approver is warned of %q, and the alarms are %v", only.As,
 						c.Steps[0].Transfer, w.ReadBook(at).ListAlarms(time.Now()))
 				}
 			})
@@ -61,8 +62,8 @@ func TestRepeatedBatchOfLastMonthIsAdvised(t *testing.T) {
 		w.Must(w.Match(beijing, beijing, entry("B", stranger, -800_00, "批量代付")))
 		var shown admin.Clearing
 		w.ReadBook(beijing).DescribeEntries(january, &shown)
-		wantText(w, shown.Unidentified[0].Explanation, "perhaps for the second time")
-		wantText(w, shown.Unidentified[0].Advice, list[0].Reference, list[1].Reference)
+		wantText(w, shown.Unidentified[0].Help.Explanation, "perhaps for the second time")
+		wantText(w, shown.Unidentified[0].Help.Advice, list[0].Reference, list[1].Reference)
 	})
 }
 
@@ -91,7 +92,7 @@ func TestRepeatedShareFitsTheAccount(t *testing.T) {
 		confirmAtPayees(w, list)
 		w.Must(w.Match(beijing, beijing, entry("X", xiamen, -400_00, "异地就医清算资金")))
 		for _, e := range w.ReadStatement(beijing).Unidentified {
-			w.T.Errorf("a debit to Xiamen is open, with the advice %s %s", e.Advice[0].As, e.Advice[0].Of)
+			w.T.Errorf("a debit to Xiamen is open, with the advice %s %s", e.Help.Advice[0].As, e.Help.Advice[0].Of)
 		}
 	})
 }
@@ -179,9 +180,9 @@ func TestFeeOfABatchIsNoRepetition(t *testing.T) {
 		w.Must(w.Decide(beijing, "B", admin.AsPayment, list[0].List))
 		e := findOpenEntry(w, beijing, "B")
 		c, err = w.Regions[beijing].Bank().PlanDecisions(w.T.Context(), []admin.BankDecision{{ID: e.ID, As: admin.AsOther}})
-		if w.Must(err); e.Advice[0].Of != "TARGET" || c.Steps[0].Transfer != "" {
-			w.T.Errorf("the rest of %s has the advice %s %s, and its approver is warned of %q", e.Amount, e.Advice[0].As,
-				e.Advice[0].Of, c.Steps[0].Transfer)
+		if w.Must(err); e.Help.Advice[0].Of != "TARGET" || c.Steps[0].Transfer != "" {
+			w.T.Errorf("the rest of %s has the advice %s %s, and its approver is warned of %q", e.Amount,
+				e.Help.Advice[0].As, e.Help.Advice[0].Of, c.Steps[0].Transfer)
 		}
 	})
 }

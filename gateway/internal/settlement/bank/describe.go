@@ -178,7 +178,7 @@ func (b *Book) DescribeEntries(month date.Date, out *admin.Clearing) {
 			out.Returnable[e.ID] = append(out.Returnable[e.ID], admin.BankShare{ID: r.id, Amount: r.paid.String()})
 		}
 		open := describeEntry(e.Share("", e.SumOpen()))
-		open.Explanation, open.Advice = b.explainEntry(e), b.advise(e, recent, paid)
+		open.Help = &admin.BankHelp{Explanation: b.explainEntry(e), Advice: b.advise(e, recent, paid)}
 		out.Unidentified = append(out.Unidentified, open)
 	}
 	other := b.listEntries(func(e *ledger.BankEntry) bool { return e.Void && e.Why != WhyReturned && e.Day >= month })

@@ -108,7 +108,7 @@ func (m *month) followAdvice(serial, want string, explanation ...string) {
 	m.T.Helper()
 	open := m.ReadStatement(fuzhou).Unidentified
 	e := open[slices.IndexFunc(open, func(e admin.BankEntry) bool { return e.Serial == serial })]
-	wantText(m.Country, e.Explanation, explanation...)
+	wantText(m.Country, e.Help.Explanation, explanation...)
 	advice := findAdvice(m.Country, fuzhou, serial, want)
 	targets := slices.DeleteFunc([]string{advice.Of}, func(of string) bool { return of == "" })
 	m.Must(m.Decide(fuzhou, serial, want, targets...))

@@ -202,11 +202,11 @@ function tabulateOrders(own) {
 }
 
 /** A node of an older release sends only the reason's code. @param {api.BankEntry} e */
-export const explainEntry = (e) => e.explanation?.map(say).join(t("", " ")) ?? e.why ?? "";
+export const explainEntry = (e) => e.help?.explanation.map(say).join(t("", " ")) ?? e.why ?? "";
 
 /** @param {api.BankEntry} e */
 function drawExplanation(e) {
-  const advice = e.advice?.map((a) => h("p", {}, h("b", {}, nameDecision(a.as, e), t("：", ": ")), say(a.effect)));
+  const advice = e.help?.advice.map((a) => h("p", {}, h("b", {}, nameDecision(a.as, e), t("：", ": ")), say(a.effect)));
   return h("div.stack", {}, h("p", {}, explainEntry(e)), advice);
 }
 
