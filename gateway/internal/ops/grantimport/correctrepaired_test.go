@@ -41,3 +41,40 @@ func TestExcessAfterARefundedOneIsAnAlarm(t *testing.T) {
 		w.wantAlarms("correction_excess 800.00")
 	})
 }
+
+// TestExcessAfterThePayerHasSetAnotherLimit: the payer has raised a limit that was too low.
+func TestExcessAfterThePayerHasSetAnotherLimit(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		id := w.wantImport("imported", newRow(w.payer, w.mother, annualLimit("500.00"), usedInYear("100.00")))
+		w.setAnnualLimit(id, 1000_00)
+		w.wantPaid(w.mother, "800.00", "800.00")
+		row := newRow(w.payer, w.mother, annualLimit("1000.00"), usedInYear("500.00"))
+		w.wantResults("corrected", w.sendCorrection(w.approveCorrection(row), row))
+		w.wantAlarms("correction_excess 300.00")
+	})
+}
+
+// TestExcessAfterThePayerHasLoweredTheLimit: the payer's limit is still higher than that of the right file.
+func TestExcessAfterThePayerHasLoweredTheLimit(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		id := w.wantImport("imported", newRow(w.payer, w.mother, annualLimit("5000.00"), usedInYear("100.00")))
+		w.wantPaid(w.mother, "800.00", "800.00")
+		w.setAnnualLimit(id, 600_00)
+		row := newRow(w.payer, w.mother, annualLimit("500.00"), usedInYear("100.00"))
+		w.wantResults("corrected", w.sendCorrection(w.approveCorrection(row), row))
+		w.wantAlarms("correction_excess 300.00")
+	})
+}
+
+// TestExcessIsAtMostWhatWasPaid: every correction increases the old system's spending, and nothing is refunded.
+func TestExcessIsAtMostWhatWasPaid(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		w.wantImport("imported", newRow(w.payer, w.mother, annualLimit("1000.00"), usedInYear("100.00")))
+		w.wantPaid(w.mother, "800.00", "800.00")
+		for _, used := range []string{"1000.00", "1500.00"} {
+			row := newRow(w.payer, w.mother, annualLimit("1000.00"), usedInYear(used))
+			w.wantResults("corrected", w.sendCorrection(w.approveCorrection(row), row))
+			w.wantAlarms("correction_excess 800.00")
+		}
+	})
+}

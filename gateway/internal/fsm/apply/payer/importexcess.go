@@ -82,11 +82,14 @@ type overuse struct {
 	added              money.Amount // by the correction, and paid by the gateway
 }
 
-func newOveruse(old, next, merged money.Amount) overuse {
-	if merged != next {
-		old = merged // The payer's own limit stays.
+// newOveruse also counts what only the old row's higher limit has allowed, unless the payer has set a limit below the
+// new row's.
+func newOveruse(present, merged, old, next money.Amount) overuse {
+	covers := func(a, b money.Amount) bool { return a == 0 || b != 0 && a >= b }
+	if covers(merged, next) && covers(old, present) {
+		present = old
 	}
-	return overuse{oldLimit: old, newLimit: merged}
+	return overuse{oldLimit: present, newLimit: merged}
 }
 
 // count takes what the gateway has paid, and what the row adds to it before and after the correction. An excess of the
@@ -108,10 +111,10 @@ func findGrantExcess(x *journal.Tx, c *correction) (excess, money.Amount) {
 		return over, 0
 	}
 	years, months := listPeriods(x, g)
-	old, next, merged := c.Old.Grant.Terms, c.New.Grant.Terms, c.mergeLimits()
-	annual := newOveruse(old.AnnualLimit, next.AnnualLimit, merged.AnnualLimit)
-	monthly := newOveruse(old.MonthlyLimit, next.MonthlyLimit, merged.MonthlyLimit)
-	single := newOveruse(old.PerPaymentLimit, next.PerPaymentLimit, merged.PerPaymentLimit)
+	present, merged, old, next := g.Terms, c.mergeLimits(), c.Old.Grant.Terms, c.New.Grant.Terms
+	annual := newOveruse(present.AnnualLimit, merged.AnnualLimit, old.AnnualLimit, next.AnnualLimit)
+	monthly := newOveruse(present.MonthlyLimit, merged.MonthlyLimit, old.MonthlyLimit, next.MonthlyLimit)
+	single := newOveruse(present.PerPaymentLimit, merged.PerPaymentLimit, old.PerPaymentLimit, next.PerPaymentLimit)
 	var paid money.Amount
 	for i, year := range years {
 		own := AmountUsed(x, ledger.GrantUseKey(g.ID, year)) - usedInYear(&c.Old, year)
@@ -136,7 +139,11 @@ func findGrantExcess(x *journal.Tx, c *correction) (excess, money.Amount) {
 	}
 	added := min(paid, max(single.added, monthly.added, annual.added))
 	if earlier := x.FindAlarm(ledger.AlarmCorrectionExcess, g.ID); earlier != nil && added > 0 {
-		added += earlier.Amount
+		ever := paid
+		for _, h := range listAllHolds(x, g) {
+			ever += h.Refunded
+		}
+		added = min(ever, added+earlier.Amount)
 	}
 	over = over.with(perPaymentLimit, single.shown).with(monthlyLimit, monthly.shown).with(annualLimit, annual.shown)
 	return over.with("wallet_left", wallet), max(added, min(paid, wallet))

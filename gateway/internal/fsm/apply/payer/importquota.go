@@ -61,11 +61,15 @@ func (w *walletReplay) draw(i int) money.Amount {
 
 // listHolds returns the holds of a grant that use any money, oldest first.
 func listHolds(x *journal.Tx, g *ledger.GrantRecord) []*ledger.HoldRecord {
+	return slices.DeleteFunc(listAllHolds(x, g), func(h *ledger.HoldRecord) bool { return h.Counted <= 0 })
+}
+
+func listAllHolds(x *journal.Tx, g *ledger.GrantRecord) []*ledger.HoldRecord {
 	var holds []*ledger.HoldRecord
 	payer, seen := state.JoinKey(string(g.Payer)), map[string]bool{}
 	for _, key := range x.ListKeys(state.Key(state.KeyStatement, payer), math.MaxInt) {
 		ref, _ := ledger.ParseMovementKey(key[len(payer):])
-		if h := x.Holds.Get(ref.HoldID); h != nil && h.GrantID == g.ID && h.Counted > 0 && !seen[h.ID] {
+		if h := x.Holds.Get(ref.HoldID); h != nil && h.GrantID == g.ID && !seen[h.ID] {
 			holds, seen[h.ID] = append(holds, h), true
 		}
 	}
