@@ -378,12 +378,10 @@ func askFor[T any](ctx context.Context, c *Client, r Request) (T, error) {
 	return v, nil
 }
 
-// get is askFor with the method GET.
 func get[T any](ctx context.Context, c *Client, path string) (T, error) {
 	return askFor[T](ctx, c, Request{Method: http.MethodGet, Path: path})
 }
 
-// post is askFor with the method POST.
 func post[T any](ctx context.Context, c *Client, path string, body any) (T, error) {
 	return askFor[T](ctx, c, Request{Method: http.MethodPost, Path: path, Body: body})
 }

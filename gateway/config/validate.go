@@ -69,7 +69,6 @@ func (p *problems) checkName(field, name string) {
 	p.check(nameForm.MatchString(name), field, "must be 1 to 64 characters from A-Z a-z 0-9 . _ -")
 }
 
-// require checks that a setting has a value.
 func (p *problems) require(value, field string) { p.check(value != "", field, "is missing") }
 
 // sweepRateMax bounds what a sweep may ask of a core system in a second.

@@ -5,8 +5,8 @@ import "fmt"
 
 // Text is the same text in both languages.
 type Text struct {
+	ZH string `json:"zh"` // The order is that of admin.Words, so that each converts to the other.
 	EN string `json:"en"`
-	ZH string `json:"zh"`
 }
 
 // Format fills in an English and a Chinese format, as fmt.Sprintf does. An argument of the type Text is inserted in the

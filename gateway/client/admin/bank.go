@@ -92,6 +92,7 @@ type BankDecision struct {
 type BankShare struct {
 	ID     string `json:"id"`               // a transfer's reference, an order's ID, or a payment list's number
 	Amount string `json:"amount,omitempty"` // by default, what it lacks
+	Peer   string `json:"peer,omitempty"`   // only in responses
 }
 
 // ClearingBalance is what a counterparty owes this region: Opening + Settlements - Bank = Closing. Settlements has the

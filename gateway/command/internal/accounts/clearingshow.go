@@ -49,13 +49,13 @@ func formatOpenEntry(v cli.Voice, e *admin.BankEntry) string {
 	lines := []string{sayIndented(v, "", head)}
 	help := cmp.Or(e.Help, new(admin.BankHelp))
 	for _, w := range help.Explanation {
-		lines = append(lines, sayIndented(v, "  ", bilingual.Text{EN: w.EN, ZH: w.ZH}))
+		lines = append(lines, sayIndented(v, "  ", bilingual.Text(w)))
 	}
 	for _, a := range help.Advice {
 		decision := strings.TrimSuffix(e.ID+"="+a.As+":"+a.Of, ":")
 		command := bilingual.Format("Run gateway clearing assign %s", "执行 gateway clearing assign %s", decision)
 		lines = append(lines, sayIndented(v, "  - ", command))
-		lines = append(lines, sayIndented(v, "    ", bilingual.Text{EN: a.Effect.EN, ZH: a.Effect.ZH}))
+		lines = append(lines, sayIndented(v, "    ", bilingual.Text(a.Effect)))
 	}
 	return strings.Join(lines, "")
 }

@@ -33,7 +33,6 @@ const lineDigits = 2 * federation.HashSize
 // ErrArchive: an archive is not good. The text names the file and the line.
 var ErrArchive = errors.New("evidence: invalid archive")
 
-// invalidf returns an ErrArchive with its reason.
 func invalidf(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrArchive, fmt.Sprintf(format, args...))
 }

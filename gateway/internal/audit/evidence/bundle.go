@@ -31,7 +31,6 @@ const bundleContext = "gongji-evidence-v1\x00"
 // ErrBundle: what was read is no whole bundle. The text says what is wrong with it.
 var ErrBundle = errors.New("evidence: invalid bundle")
 
-// invalidf returns an ErrBundle with its reason.
 func invalidf(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrBundle, fmt.Sprintf(format, args...))
 }

@@ -31,7 +31,6 @@ var ErrTicket = errors.New("evidence: ticket refused")
 // ErrTicketExpired is the ErrTicket of an authentic ticket that has arrived too late.
 var ErrTicketExpired = refuseTicket("expired")
 
-// refuseTicket returns an ErrTicket with its reason.
 func refuseTicket(reason string) error { return fmt.Errorf("%w: %s", ErrTicket, reason) }
 
 // Tickets checks tickets. Safe for concurrent use.

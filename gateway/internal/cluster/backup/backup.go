@@ -231,7 +231,6 @@ func (t *Target) listFolder(ctx context.Context, name string) (map[string]int64,
 	return t.store.listFiles(ctx, name+"/", name+pastSlash)
 }
 
-// putBytes stores a file that is in memory.
 func (t *Target) putBytes(ctx context.Context, key string, content []byte) error {
 	return t.store.putFile(ctx, key, bytes.NewReader(content), int64(len(content)))
 }

@@ -41,7 +41,6 @@ type value struct {
 // child returns the value of a node below a key of v.
 func (v value) child(key string, n *yaml.Node) value { return value{n, joinPath(v.at, key), v.reader} }
 
-// refuse adds a problem of the value.
 func (v value) refuse(reason, reasonZH string) { v.reader.addProblem(v.Node, v.at, reason, reasonZH) }
 
 // refusef is refuse with a format for each language.

@@ -30,7 +30,6 @@ func (r *RowError) InRows(rows Rows) *RowError {
 	return r
 }
 
-// refuseRow returns the error of a whole row.
 func refuseRow(row int, en, zh string) *RowError {
 	return &RowError{Row: row, Reason: bilingual.Text{EN: en, ZH: zh}}
 }

@@ -50,7 +50,6 @@ func refuseWith(code code.Code, detail, detailZH string) error {
 	return refusalError{problemOf(code, detail, detailZH)}
 }
 
-// refuseInvalid refuses a request that is not valid.
 func refuseInvalid(detail, detailZH string) error {
 	return refuseWith(code.InvalidRequest, detail, detailZH)
 }

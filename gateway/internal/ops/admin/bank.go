@@ -175,7 +175,7 @@ func listFileProblems(err error) []admin.FieldProblem {
 }
 
 func describeQuestion(q *mapping.Question, layout *mapping.Mapping) (*admin.FileQuestion, error) {
-	out := &admin.FileQuestion{Text: admin.Words{EN: q.Text.EN, ZH: q.Text.ZH}}
+	out := &admin.FileQuestion{Text: admin.Words(q.Text)}
 	for _, a := range q.Answers {
 		m := layout.Clone()
 		m.Command, m.Reviewed = matchCommand, true

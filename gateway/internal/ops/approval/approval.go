@@ -175,11 +175,11 @@ func say(en, zh string, args ...any) admin.Words {
 	args = slices.Clone(args)
 	for i, arg := range args {
 		if w, ok := arg.(admin.Words); ok {
-			args[i] = bilingual.Text{EN: w.EN, ZH: w.ZH}
+			args[i] = bilingual.Text(w)
 		}
 	}
 	t := bilingual.Format(en, zh, args...)
-	return admin.Words{ZH: t.ZH, EN: t.EN}
+	return admin.Words(t)
 }
 
 // newSummary takes a title that continues the words "wants to".

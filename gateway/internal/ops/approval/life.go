@@ -64,7 +64,7 @@ func describeLifeResults(c *ledger.EnterLifeEvents, parts []state.Part) []admin.
 	var rejected []admin.Words
 	for _, result := range answer.Results[:answer.Refused] {
 		rejected = append(rejected, say("Event %s was not entered: %s", "流水号 %s 未登记：%s", result.Number,
-			admin.Words{ZH: result.Reason.ZH, EN: result.Reason.EN}))
+			admin.Words(*result.Reason)))
 	}
 	return slices.Insert(rejected, 0, say("Entered: %d, already entered: %d, rejected: %d",
 		"已登记 %d 笔，重复 %d 笔，被拒绝 %d 笔", answer.Done, answer.Repeated, answer.Refused))

@@ -100,7 +100,7 @@ func describeResults(c *ledger.PostEntries, parts []state.Part) []admin.Words {
 	for i, part := range parts[:min(len(parts), len(c.Entries))] {
 		if result := bookentry.ResultOf(c.Entries[i].Number, part); result.Reason != nil {
 			rejected = append(rejected, say("Entry %s was not posted: %s", "流水号 %s 未登记：%s", result.Number,
-				admin.Words{ZH: result.Reason.ZH, EN: result.Reason.EN}))
+				admin.Words(*result.Reason)))
 		} else if part.Replay {
 			repeated++
 		}

@@ -96,6 +96,7 @@ declare namespace api {
   interface BankShare {
     id: string;
     amount?: string;
+    peer?: string;
   }
   interface Caller {
     node: string;

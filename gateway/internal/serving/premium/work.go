@@ -48,7 +48,7 @@ func (t *term) handlePremium(ctx context.Context, key string) error {
 		t.queuePremium(key)
 	case failed != nil:
 		t.c.Metrics.undecided.Inc()
-		t.c.Logger.LogAttrs(ctx, slog.LevelDebug, "failed to process a premium; retrying",
+		t.c.Logger.DebugContext(ctx, "failed to process a premium; retrying",
 			slog.String("state", o.Premium.State.String()), slog.String("error", failed.Error()))
 	case report != nil:
 		report.Key, report.Attempt = key, o.Premium.Attempt
@@ -83,7 +83,7 @@ func (t *term) readOrder(ctx context.Context, key string) (*service.PremiumOrder
 	}
 	who, failed := t.openCoreForm(sealed, stored)
 	if failed != nil { // nothing can be done but wait for the keys
-		t.c.Logger.LogAttrs(ctx, slog.LevelError, "failed to decrypt the identity of an insured person")
+		t.c.Logger.ErrorContext(ctx, "failed to decrypt the identity of an insured person")
 		o = nil
 	} else {
 		o.Who, _ = t.c.Ledger.InForce().Rules.NameDocument(who, date.Of(t.c.Now())) // without a code, the core refuses
@@ -140,7 +140,7 @@ func (t *term) resolvePremium(ctx context.Context, o *service.PremiumOrder) (*le
 	case reason != "":
 		return blockedBy(codeOf(reason)), nil
 	case errors.Is(err, adapters.ErrPremiumDue): // It waits for the next day, and leaves its place to other persons.
-		t.c.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to read the amount of a premium; retrying tomorrow",
+		t.c.Logger.WarnContext(ctx, "failed to read the amount of a premium; retrying tomorrow",
 			slog.String("error", err.Error()))
 		return blockedBy(code.InvalidAmount), nil
 	case err != nil:

@@ -22,7 +22,7 @@ func say(en, zh string, texts ...string) admin.Words {
 	return toWords(bilingual.Format(en, zh, args...))
 }
 
-func toWords(t bilingual.Text) admin.Words { return admin.Words{ZH: t.ZH, EN: t.EN} }
+func toWords(t bilingual.Text) admin.Words { return admin.Words(t) }
 
 func joinWords(a, b admin.Words) admin.Words {
 	return admin.Words{ZH: a.ZH + b.ZH, EN: strings.TrimSpace(a.EN + " " + b.EN)}

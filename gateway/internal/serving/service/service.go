@@ -205,7 +205,6 @@ func (s *Service) Member(region string) bool {
 // today is the present day in Beijing.
 func (s *Service) today() date.Date { return date.Of(s.Now()) }
 
-// hasFormat reports whether the region has reached a data format.
 func (s *Service) hasFormat(format int) bool { return s.Ledger.InForce().Format >= format }
 
 // Ready returns the reasons why this node is not ready, and warnings for its operators. An expired directory is only a

@@ -35,6 +35,9 @@ func TestReturnOfLastMonthIsAdvised(t *testing.T) {
 		var shown admin.Clearing
 		w.ReadBook(beijing).DescribeEntries(january, &shown)
 		e := shown.Unidentified[0]
+		if r := shown.Returnable[e.ID]; len(r) == 0 || r[0].Peer == "" {
+			w.T.Errorf("the page cannot name the payee: %+v", r)
+		}
 		if !slices.ContainsFunc(e.Help.Advice, func(a admin.BankAdvice) bool { return a.As == admin.AsReturn }) {
 			w.T.Errorf("no return is advised. The page has %v, and the advice is %+v", shown.Returnable[e.ID], e.Help)
 		}

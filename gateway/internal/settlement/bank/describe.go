@@ -175,7 +175,8 @@ func (b *Book) DescribeEntries(month date.Date, out *admin.Clearing) {
 	for _, e := range b.open[:min(len(b.open), UnidentifiedMax)] {
 		paid := b.rankReturnable(e)
 		for _, r := range paid[:min(len(paid), choicesMax)] {
-			out.Returnable[e.ID] = append(out.Returnable[e.ID], admin.BankShare{ID: r.id, Amount: r.paid.String()})
+			share := admin.BankShare{ID: r.id, Amount: r.paid.String(), Peer: string(r.of.Peer)}
+			out.Returnable[e.ID] = append(out.Returnable[e.ID], share)
 		}
 		open := describeEntry(e.Share("", e.SumOpen()))
 		open.Help = &admin.BankHelp{Explanation: b.explainEntry(e), Advice: b.advise(e, recent, paid)}

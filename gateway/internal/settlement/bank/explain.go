@@ -42,7 +42,7 @@ func lookUpLabel(text string) label {
 
 func say(en, zh string, args ...any) admin.Words {
 	text := bilingual.Format(en, zh, args...)
-	return admin.Words{EN: text.EN, ZH: text.ZH}
+	return admin.Words(text)
 }
 
 var causes = map[string]bilingual.Text{
@@ -205,7 +205,7 @@ func (b *Book) advise(e *ledger.BankEntry, transfers []*ledger.OwnTransfer, paid
 	counted := slices.DeleteFunc(b.ListTwins(e), func(twin *ledger.BankEntry) bool { return twin.Transfer == "" })
 	for i := 0; i < len(all) && len(counted) > 0; i++ {
 		all[i].Effect = say("ONLY if the bank has booked more such rows than the %d that already count. %s",
-			"仅当银行实际记账的笔数多于已计入的 %d 笔时适用。%s", len(counted), bilingual.Text{EN: all[i].Effect.EN, ZH: all[i].Effect.ZH})
+			"仅当银行实际记账的笔数多于已计入的 %d 笔时适用。%s", len(counted), bilingual.Text(all[i].Effect))
 	}
 	return append(all, admin.BankAdvice{As: admin.AsOther, Effect: say(
 		"Choose this for funding, a fee, other business, or a row that was matched before. No transfer changes.",

@@ -84,7 +84,7 @@ func (l *listing) plan(b *Book) (*ledger.Instruct, error) {
 func (l *listing) leaveOut(t *ledger.OwnTransfer, en, zh string, args ...any) {
 	why := bilingual.Format("%s, %s to %s: %s", "%s，%s 元，收款方 %s：%s", t.Reference, t.Amount, t.Peer,
 		bilingual.Format(en, zh, args...))
-	l.list.LeftOut = append(l.list.LeftOut, admin.Words{EN: why.EN, ZH: why.ZH})
+	l.list.LeftOut = append(l.list.LeftOut, admin.Words(why))
 }
 
 // explainHold says why nothing of an unpaid transfer may be on a list or a copy. It is empty if there is no reason.
@@ -209,7 +209,7 @@ func (l *listing) addRow(t *ledger.OwnTransfer, number int) {
 			text := bilingual.Format("The payee %s of order %s still owes this region %s for %s (%s).",
 				"收款方 %s（指令 %s）尚欠本统筹区 %s 元，属于 %s（%s）。", t.Peer, NameOrder(t.Reference, number),
 				debt.Amount-debt.SumSettled(), ledger.FormatMonth(debt.Of.Month), debt.Reference)
-			l.list.Warnings = append(l.list.Warnings, admin.Words{EN: text.EN, ZH: text.ZH})
+			l.list.Warnings = append(l.list.Warnings, admin.Words(text))
 		}
 	}
 }

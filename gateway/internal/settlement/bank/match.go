@@ -67,13 +67,7 @@ func newMatching(k *booking, s *bankfile.Statement) *matching {
 		booking: k, s: s, byAmount: make(map[money.Amount][]*ledger.OwnTransfer), beginnings: map[string]bool{},
 		seen: map[string]int{},
 	}
-	for r := range k.accounts {
-		if r == k.in.Self || k.in.Successor(r) == k.in.Self {
-			m.own = append(m.own, r)
-		} else {
-			m.others = append(m.others, r)
-		}
-	}
+	m.own, m.others = k.splitMembers()
 	for _, t := range k.Transfers {
 		for _, amount := range k.listAmounts(t) {
 			m.byAmount[amount] = append(m.byAmount[amount], t)
@@ -256,4 +250,16 @@ func (m *matching) countKnown(e *ledger.BankEntry, hasDetails bool) {
 		m.changed[e.ID], m.c.Noted = true, append(m.c.Noted, e.ID)
 	}
 	m.c.Known++
+}
+
+func (b *Book) splitMembers() ([]federation.Region, []federation.Region) {
+	var own, others []federation.Region
+	for r := range b.accounts {
+		if r == b.in.Self || b.in.Successor(r) == b.in.Self {
+			own = append(own, r)
+		} else {
+			others = append(others, r)
+		}
+	}
+	return own, others
 }

@@ -196,7 +196,10 @@ func (b *Book) findRepeatedShare(e *ledger.BankEntry, t *ledger.OwnTransfer) mon
 	for _, a := range t.Book.Allocations {
 		latest = max(latest, b.entries[a.Entry].Day)
 	}
-	if share == 0 || e.Day > latest.AddDays(repeatDays) || !b.fitsAccount(t, e) && !b.isAccountOf(e.Account, b.in.Self) {
+	if share == 0 || e.Day > latest.AddDays(repeatDays) {
+		return 0
+	}
+	if own, _ := b.splitMembers(); !b.fitsAccount(t, e) && !b.isAccountOf(e.Account, own...) {
 		return 0
 	}
 	return share

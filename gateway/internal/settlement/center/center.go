@@ -219,7 +219,7 @@ func (m *Member) Run(ctx context.Context) {
 		} else if err := m.Work(ctx, false); err == nil {
 			retry = retryFirst
 		} else if pause, retry = retry, min(2*retry, workEvery); ctx.Err() == nil {
-			m.Logger.LogAttrs(ctx, slog.LevelInfo, "failed to synchronize with the clearing center; retrying later",
+			m.Logger.InfoContext(ctx, "failed to synchronize with the clearing center; retrying later",
 				slog.String("error", err.Error()))
 		}
 		leader.Pause(ctx, pause)

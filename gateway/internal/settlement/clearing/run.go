@@ -36,7 +36,7 @@ func (c *Clearer) Run(ctx context.Context) error {
 			leader.Pause(ctx, c.rounds().FindPause())
 			err := errors.Join(c.rounds().TakeTurn(ctx, memory), c.RaiseAlarms(ctx))
 			if err != nil && ctx.Err() == nil && !errors.Is(err, ErrVersion) {
-				c.Logger.LogAttrs(ctx, slog.LevelInfo, "failed to clear a month; retrying later",
+				c.Logger.InfoContext(ctx, "failed to clear a month; retrying later",
 					slog.String("error", err.Error()))
 			}
 		}

@@ -47,7 +47,7 @@ func (c *Clearer) DescribeTrail(v ledger.View, paymentID string) (*admin.Trail, 
 
 func wordsOf(texts ...bilingual.Text) admin.Words {
 	all := bilingual.Concat(texts...)
-	return admin.Words{EN: all.EN, ZH: all.ZH}
+	return admin.Words(all)
 }
 
 func describeMovement(t *ledger.Trail, out *admin.TrailMovement) {

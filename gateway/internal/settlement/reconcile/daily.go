@@ -195,7 +195,7 @@ func (r *Reconciler) CloseDays(ctx context.Context) error {
 
 func (c *closing) run(ctx context.Context) {
 	if err := c.closeDays(ctx); err != nil && ctx.Err() == nil && !c.optional {
-		c.Logger.LogAttrs(ctx, slog.LevelInfo, "failed to reconcile a day; retrying later",
+		c.Logger.InfoContext(ctx, "failed to reconcile a day; retrying later",
 			slog.String("peer", c.NamePeer(c.peer)), slog.String("error", err.Error()))
 	}
 }

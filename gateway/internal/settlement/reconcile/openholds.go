@@ -35,7 +35,7 @@ func (r *Reconciler) compareOpenHolds(ctx context.Context, job *leader.Job) {
 		return errors.Join(err, job.Yield(ctx, len(page)))
 	})
 	if err != nil && !errors.Is(err, adapters.ErrUnsupported) && !errors.Is(ctx.Err(), context.Canceled) {
-		r.Logger.LogAttrs(ctx, slog.LevelError, "failed to compare the core system's open holds",
+		r.Logger.ErrorContext(ctx, "failed to compare the core system's open holds",
 			slog.String("error", err.Error()))
 	}
 }

@@ -109,11 +109,7 @@ function drawTargets(e, d, targets) {
 /** @type {(e: api.BankEntry, c: api.Clearing, own: api.ClearingTransfer[]) => HTMLElement} */
 export function drawChoices(e, c, own) {
   const d = readChoice(e);
-  const listReturnable = () =>
-    (c.returnable?.[e.id] ?? []).map((s) => ({
-      ...s,
-      label: nameRegion(own.find((x) => s.id.split("-")[0] === x.reference)?.peer ?? ""),
-    }));
+  const listReturnable = () => (c.returnable?.[e.id] ?? []).map((s) => ({ ...s, label: nameRegion(s.peer ?? "") }));
   const caution = {
     return: t(
       "付款方将再次支付所欠的款项。仅当收款方或银行退回款项时才选此项，财政拨款不是退回。",
