@@ -96,7 +96,8 @@ func formatMetrics(t *testing.T, metrics map[string]metric) bilingual.Text {
 				m.labels = "`" + strings.ReplaceAll(m.labels, ",", "`, `") + "` "
 			}
 			const row = "| `%s` | %s | %s| %s |\n"
-			parts = append(parts, bilingual.Format(row, row, name, m.kind, m.labels, bilingual.Text(catalog[m.help])))
+			help := bilingual.Text{EN: catalog[m.help].EN, ZH: catalog[m.help].ZH}
+			parts = append(parts, bilingual.Format(row, row, name, m.kind, m.labels, help))
 		}
 	}
 	for name := range unlisted {
