@@ -167,7 +167,11 @@ func (b *Book) adviseReturn(e *ledger.BankEntry, paid []returnable) admin.BankAd
 	fitting := slices.DeleteFunc(slices.Clone(paid), func(p returnable) bool {
 		return !names(e, p.of) && (e.Remark != "" || !b.isWithPeer(p.of, e)) || !b.fitsAccount(p.of, e)
 	})
-	if len(fitting) == 0 || slices.ContainsFunc(fitting, func(p returnable) bool { return p.of != fitting[0].of }) {
+	// An exact amount rules out the payments of other amounts.
+	isRival := func(p returnable) bool {
+		return p.of != fitting[0].of && (fitting[0].paid != e.SumOpen() || p.paid == e.SumOpen())
+	}
+	if len(fitting) == 0 || slices.ContainsFunc(fitting, isRival) {
 		return admin.BankAdvice{As: admin.AsReturn, Of: anyOrder, Effect: say(
 			"Choose this only if the bank confirms that a clearing payment has come back, and say which one. Its payer "+
 				"must then pay the amount again.", "仅当银行确认某笔清算付款被退回时才选此项，并指明是哪一笔。付款方须再次支付该金额。")}
