@@ -124,9 +124,11 @@ func (r *Read) listAttrs(masks []string, index string) []auditlog.Attr {
 }
 
 func (a *Writer) describeRead(r *readRecord) auditlog.Line {
-	event, result := r.nameEvent(), auditlog.ResultDone
+	event, result := platformReadEvent, auditlog.ResultDone
 	if r.lost {
 		event = overflowEvent
+	} else if r.Peer != "" {
+		event = peerReadEvent
 	}
 	if r.lost || r.Refused {
 		result = auditlog.ResultRefused
