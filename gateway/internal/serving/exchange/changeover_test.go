@@ -82,6 +82,7 @@ func TestIsolatedPairKeepsItsTopics(t *testing.T) {
 		beijing: {string(fuzhou)}, fuzhou: {string(beijing), string(shanghai)},
 	}}
 	withInboxes(t, c, func(w *restoretest.ThreeRegions) {
+		passTime(10 * time.Second) // Each region must first hear from the other.
 		wantRoute(w, beijing, admin.RoutePairTopics)
 		wantRoute(w, shanghai, admin.RouteInbox)
 		w.PayAndHold(fuzhou, w.Niece)
