@@ -52,7 +52,7 @@ type evidenceCheck struct {
 	links  map[string]linkPoint // of received messages
 	sent   map[string]linkPoint // of sent ones
 	chains map[string]hashSum   // chains of the sent messages of this file, by link and number
-	doubts map[string]bool      // keys that stand in out.Doubts
+	doubts map[string]bool      // keys that are in out.Doubts
 }
 
 // linkPoint is how far a link was followed.

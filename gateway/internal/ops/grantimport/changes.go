@@ -16,7 +16,7 @@ import (
 	"gongji/internal/bilingual"
 )
 
-// newRow stands in the place of the column status for a row that is not imported yet.
+// newRow replaces the column status for a row that is not imported yet.
 const newRow = "new_row"
 
 // The kinds of change that other code needs to know.

@@ -16,7 +16,7 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-// recurringAlarms are raised only when their cause arises anew.
+// recurringAlarms are raised only when their cause occurs again.
 var recurringAlarms = []string{
 	ledger.AlarmLimitUncovered, ledger.AlarmGrantsEnding, ledger.AlarmCorrectionIncomplete, ledger.AlarmCorrectionPending,
 }
