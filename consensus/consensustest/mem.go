@@ -28,6 +28,7 @@ type Group struct {
 	nodes       []*Mem
 	leader      int // -1: none
 	term        uint64
+	inherited   uint64 // the last entry of earlier terms, which the leader applies before it leads
 	leaderNamed bool // the test has named the leader
 	last        int64
 	changed     chan struct{}
@@ -76,12 +77,18 @@ func (g *Group) Restore(b Backup) {
 	g.entries, g.last = append([]memEntry(nil), b.entries...), b.last
 }
 
-// SetLeader makes node the leader from now on, if it runs; -1 leaves the group without one.
+// SetLeader makes node the leader from now on, if it runs, and returns when it leads. With -1, the group has no leader.
 func (g *Group) SetLeader(node int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.leaderNamed = true
 	g.electLocked(node)
+	for g.leader == node && node >= 0 && g.nodes[node].applied < g.inherited {
+		changed := g.changed
+		g.mu.Unlock()
+		<-changed
+		g.mu.Lock()
+	}
 }
 
 func (g *Group) electLocked(node int) {
@@ -94,7 +101,7 @@ func (g *Group) electLocked(node int) {
 	if g.leader >= 0 {
 		g.nodes[g.leader].refuseQueueLocked(consensus.ErrNoLeader)
 	}
-	g.leader = node
+	g.leader, g.inherited = node, uint64(len(g.entries))
 	g.term++
 	g.announceLeaderLocked()
 }
@@ -301,6 +308,9 @@ func (m *Mem) applyEntries(sm consensus.StateMachine, cut ownEntry) (bool, error
 	}
 	m.applied = from + uint64(len(entries))
 	m.signalAdvancedLocked()
+	if g.leader == m.node && from < g.inherited && m.applied >= g.inherited {
+		g.announceLeaderLocked()
+	}
 	g.mu.Unlock()
 	sm.Applied(from + uint64(len(entries)))
 	m.answerProposals(cut.taken, results, nil)
@@ -448,7 +458,7 @@ func (m *Mem) Leadership() (consensus.Leadership, <-chan struct{}) {
 	defer g.mu.Unlock()
 	l := consensus.Leadership{Term: g.term}
 	if m.running && g.leader >= 0 {
-		l.Leader, l.LeaderID = g.leader == m.node, memID(g.leader)
+		l.Leader, l.LeaderID = g.leader == m.node && m.applied >= g.inherited, memID(g.leader)
 	}
 	return l, g.changed
 }

@@ -3,6 +3,7 @@ package consensustest_test
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -97,5 +98,37 @@ func TestLinearizableMem(t *testing.T) {
 	consensustest.Linearizable(t, r, func() {
 		next = (next + 1) % 3
 		g.SetLeader(next)
+	})
+}
+
+// gatedMachine applies nothing until its gate is closed.
+type gatedMachine struct {
+	consensustest.Machine
+
+	gate <-chan struct{}
+}
+
+func (m *gatedMachine) Apply(t consensus.Txn, c consensus.Command) ([]byte, error) {
+	<-m.gate
+	return m.Machine.Apply(t, c)
+}
+
+func TestMemLeadsOnlyWithAllEarlierEntries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		gate := make(chan struct{})
+		g := consensustest.NewGroup(1, func(int) consensus.StateMachine { return &gatedMachine{gate: gate} }, nil)
+		g.Restore(consensustest.Backup{}.Then([]byte("add n 1")))
+		node := g.Node(0)
+		go func() { _ = node.Run(t.Context()) }()
+		synctest.Wait()
+		before, changed := node.Leadership()
+		close(gate)
+		if before.Leader {
+			t.Fatal("the node leads with an empty state")
+		}
+		<-changed
+		if after, _ := node.Leadership(); !after.Leader {
+			t.Error("the node does not lead after it has applied the log")
+		}
 	})
 }
