@@ -243,13 +243,24 @@ func TestFailingProbeDelaysNoRepair(t *testing.T) {
 
 // A site is lost, so both the gateway and the core database are restored.
 func TestBothRestoredHasANextStep(t *testing.T) {
+	t.Run("core system first", func(t *testing.T) { playBothRestored(t, false) })
+	t.Run("gateway first", func(t *testing.T) { playBothRestored(t, true) })
+}
+
+func playBothRestored(t *testing.T, isGatewayFirst bool) {
 	withUsedCore(t, 1, func(w *world, _ *realCore) {
 		backup, since := w.backUp()
 		w.pay(0, 100_00)
 		own := w.home.Group.Backup()
-		w.core.Restore(backup)
+		if !isGatewayFirst {
+			w.core.Restore(backup)
+		}
 		w.must(w.Restore(w.t.Context(), beijing, own.Then(ledger.EncodeCommand(&ledger.Restored{}))))
-		passTime(30 * time.Second)
+		passTime(32 * time.Second)
+		if isGatewayFirst {
+			w.must(w.leaderOf(beijing).Exchange.CheckCore(w.t.Context())) // as gateway status does
+			w.core.Restore(backup)
+		}
 		_, err := w.home.Put(w.t.Context(), &ledger.BeginRecovery{Generation: 1, Epoch: w.home.Exchange.NewEpoch()})
 		w.must(err)
 		passTime(5 * time.Minute)

@@ -34,7 +34,8 @@ type coreCheck struct {
 type occasion struct {
 	lead    consensus.Leadership
 	changes uint64
-	loss    uint64 // the revision of the ledger.CoreLoss
+	loss    uint64       // the revision of the ledger.CoreLoss
+	stage   ledger.Stage // The core system may have been restored too, while a restored gateway was waiting.
 }
 
 // coreFinding is the result of a check.
@@ -68,7 +69,8 @@ func (h *knownHolds) addUnfinished(id string) {
 
 // currentFinding returns nil if the core system has not been checked on this occasion.
 func (k *Keeper) currentFinding() (*coreFinding, occasion) {
-	now := occasion{changes: k.core.changes.Load(), loss: k.Ledger.InForce().CoreLoss.Revision}
+	in := k.Ledger.InForce()
+	now := occasion{changes: k.core.changes.Load(), loss: in.CoreLoss.Revision, stage: in.History.Stage}
 	for _, f := range k.fences {
 		if counter, ok := f.Records.(adapters.LossCounter); ok {
 			now.changes += counter.CountLosses()
@@ -82,7 +84,8 @@ func (k *Keeper) currentFinding() (*coreFinding, occasion) {
 }
 
 // CheckCore returns adapters.ErrUnavailable unless the core system may be asked about persons and money. After a
-// success it returns immediately, until the leader changes or the core system may have been replaced.
+// success it returns immediately, until the leader changes, a recovery begins, or the core system may have been
+// replaced.
 func (k *Keeper) CheckCore(ctx context.Context) error {
 	if last, _ := k.currentFinding(); last != nil && last.mismatch == nil && !last.isOld {
 		return nil
