@@ -34,11 +34,14 @@ const (
 // transfer, it also needs the other region's account.
 func (m *matching) concernsClearing(row *bankfile.Entry, e *ledger.BankEntry) bool {
 	t, named := m.transfers[e.Remark], m.s.Account != ""
+	isTakenOver := named && !m.isAccountOf(m.s.Account, m.in.Self)
 	switch {
 	case named && m.isOwnAccount(e.Account) && !bankfile.SameAccount(e.Account, m.s.Account):
 		return false // one of this region's accounts funds another
-	case named && t != nil && m.IsInternal(t) && !m.isAccountOf(m.s.Account, m.in.Self):
+	case isTakenOver && t != nil && m.IsInternal(t):
 		return false // the other side's view of a transfer with a region that this one has taken over
+	case isTakenOver && !row.Incoming && strings.Contains(row.Remark, "批量"):
+		return true // The totals of that region's payment lists are unknown, so a person checks each batch.
 	case e.Remark != "" || m.isLabeledReturn(row):
 		return true
 	}

@@ -151,8 +151,8 @@ func (b *Book) listReturnable(t *ledger.OwnTransfer, e *ledger.BankEntry) []retu
 	return all
 }
 
-// rankReturnable lists the payments that an entry can return: those of the transfer that it names, and then the most
-// similar amounts.
+// rankReturnable lists the payments that an entry can return: those of the transfer that it names, those with its
+// account, and then the others. In each group, the most similar amount comes first.
 func (b *Book) rankReturnable(e *ledger.BankEntry) []returnable {
 	var all []returnable
 	for _, t := range slices.Backward(b.Transfers) {
@@ -160,9 +160,18 @@ func (b *Book) rankReturnable(e *ledger.BankEntry) []returnable {
 	}
 	distance := func(r returnable) money.Amount { return max(r.paid-e.SumOpen(), e.SumOpen()-r.paid) }
 	slices.SortStableFunc(all, func(x, y returnable) int { return cmp.Compare(distance(x), distance(y)) })
-	others := slices.DeleteFunc(slices.Clone(all), func(r returnable) bool { return r.of.Reference == e.Remark })
-	named := slices.DeleteFunc(all, func(r returnable) bool { return r.of.Reference != e.Remark })
-	return append(named, others...)
+	var named, withAccount, others []returnable
+	for _, r := range all {
+		switch {
+		case r.of.Reference == e.Remark:
+			named = append(named, r)
+		case b.isWithPeer(r.of, e):
+			withAccount = append(withAccount, r)
+		default:
+			others = append(others, r)
+		}
+	}
+	return slices.Concat(named, withAccount, others)
 }
 
 // DescribeEntries adds the open entries with what they can return, and the other business since the start of a month.
