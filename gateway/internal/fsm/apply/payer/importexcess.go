@@ -75,32 +75,35 @@ func listPeriods(x *journal.Tx, g *ledger.GrantRecord) ([]int, []int) {
 	return years, months
 }
 
-// overuse adds up what is used beyond one kind of limit, over several periods or payments.
-type overuse struct {
-	oldLimit, newLimit money.Amount // 0 for none
-	shown              money.Amount
-	added              money.Amount // by the correction, and paid by the gateway
+// limits are the values of one kind of limit, or 0 for none.
+type limits struct {
+	present, merged money.Amount // of the grant, before and after the correction; the payer may have set them
+	old, next       money.Amount // of the two rows
 }
 
-// newOveruse also counts what only the old row's higher limit has allowed, unless the payer has set a limit below the
-// new row's.
-func newOveruse(present, merged, old, next money.Amount) overuse {
-	covers := func(a, b money.Amount) bool { return a == 0 || b != 0 && a >= b }
-	if covers(merged, next) && covers(old, present) {
-		present = old
-	}
-	return overuse{oldLimit: present, newLimit: merged}
+// overuse adds up what is used beyond one kind of limit, over several periods or payments.
+type overuse struct {
+	limits
+
+	shown money.Amount
+	paid  money.Amount // by the gateway, where the correction increases the excess
 }
 
 // count takes what the gateway has paid, and what the row adds to it before and after the correction. An excess of the
 // past is shown only if the correction increases it, because the payer may have changed the limit since.
 func (o *overuse) count(own, old, next money.Amount, isPresent bool) {
 	beyond := func(used, limit money.Amount) money.Amount { return max(used-cmp.Or(limit, used), 0) }
-	before, after := beyond(own+old, o.oldLimit), beyond(own+next, o.newLimit)
-	if isPresent || after > before {
-		o.shown += after
+	before, after := beyond(own+old, o.present), beyond(own+next, o.merged)
+	shown := after
+	if after <= before { // The payer may have lowered the limit after the payments, so the rows' limits count too.
+		before, after = min(before, beyond(own+old, o.old)), min(after, beyond(own+next, o.next))
 	}
-	o.added += max(min(own, after-before), 0)
+	if isPresent || after > before {
+		o.shown += shown
+	}
+	if after > before {
+		o.paid += min(own, after)
+	}
 }
 
 // findGrantExcess is called before a correction is applied. It also returns what the gateway has paid under the grant,
@@ -112,9 +115,11 @@ func findGrantExcess(x *journal.Tx, c *correction) (excess, money.Amount) {
 	}
 	years, months := listPeriods(x, g)
 	present, merged, old, next := g.Terms, c.mergeLimits(), c.Old.Grant.Terms, c.New.Grant.Terms
-	annual := newOveruse(present.AnnualLimit, merged.AnnualLimit, old.AnnualLimit, next.AnnualLimit)
-	monthly := newOveruse(present.MonthlyLimit, merged.MonthlyLimit, old.MonthlyLimit, next.MonthlyLimit)
-	single := newOveruse(present.PerPaymentLimit, merged.PerPaymentLimit, old.PerPaymentLimit, next.PerPaymentLimit)
+	annual := overuse{limits: limits{present.AnnualLimit, merged.AnnualLimit, old.AnnualLimit, next.AnnualLimit}}
+	monthly := overuse{limits: limits{present.MonthlyLimit, merged.MonthlyLimit, old.MonthlyLimit, next.MonthlyLimit}}
+	single := overuse{
+		limits: limits{present.PerPaymentLimit, merged.PerPaymentLimit, old.PerPaymentLimit, next.PerPaymentLimit},
+	}
 	var paid money.Amount
 	for i, year := range years {
 		own := AmountUsed(x, ledger.GrantUseKey(g.ID, year)) - usedInYear(&c.Old, year)
@@ -128,7 +133,7 @@ func findGrantExcess(x *journal.Tx, c *correction) (excess, money.Amount) {
 		own := AmountUsed(x, ledger.MonthUseKey(g.ID, month)) - usedInMonth(&c.Old, month)
 		monthly.count(own, usedInMonth(&c.Old, month), usedInMonth(&c.New, month), i == len(months)-1)
 	}
-	if x.Format >= ledger.FormatBills && single.newLimit != single.oldLimit {
+	if x.Format >= ledger.FormatBills && single.old != single.next {
 		for _, h := range listHolds(x, g) {
 			single.count(h.Counted, 0, 0, false)
 		}
@@ -137,16 +142,8 @@ func findGrantExcess(x *journal.Tx, c *correction) (excess, money.Amount) {
 	if c.continues {
 		wallet = g.Reserve.Overdrawn - g.Reserve.Left - c.addedToWallet()
 	}
-	added := min(paid, max(single.added, monthly.added, annual.added))
-	if earlier := x.FindAlarm(ledger.AlarmCorrectionExcess, g.ID); earlier != nil && added > 0 {
-		ever := paid
-		for _, h := range listAllHolds(x, g) {
-			ever += h.Refunded
-		}
-		added = min(ever, added+earlier.Amount)
-	}
 	over = over.with(perPaymentLimit, single.shown).with(monthlyLimit, monthly.shown).with(annualLimit, annual.shown)
-	return over.with("wallet_left", wallet), max(added, min(paid, wallet))
+	return over.with("wallet_left", wallet), min(paid, max(single.paid, monthly.paid, annual.paid, wallet))
 }
 
 func usedInYear(row *ledger.ImportRow, year int) money.Amount {
@@ -202,10 +199,20 @@ func raiseQuotaExcess(x *journal.Tx, payer string, over money.Amount) {
 	raiseExcess(x, named, min(all, over))
 }
 
+// raiseExcess takes the present excess. It adds what has been refunded of an earlier one, because only a larger amount
+// changes an alarm.
 func raiseExcess(x *journal.Tx, grantID string, amount money.Amount) {
-	if x.Format >= ledger.FormatBills && amount > 0 {
-		x.RaiseMoneyAlarm(ledger.AlarmCorrectionExcess, grantID, "", amount)
+	if x.Format < ledger.FormatBills || amount <= 0 {
+		return
 	}
+	if earlier := x.FindAlarm(ledger.AlarmCorrectionExcess, grantID); earlier != nil && earlier.Raised.Before(x.Now) {
+		var refunded money.Amount
+		for _, h := range listAllHolds(x, x.Grants.Get(grantID)) {
+			refunded += h.Refunded
+		}
+		amount += min(refunded, earlier.Amount)
+	}
+	x.RaiseMoneyAlarm(ledger.AlarmCorrectionExcess, grantID, "", amount)
 }
 
 // raisePaidTwice raises an alarm for each payment of this region's payers for a year that the old system has paid.
