@@ -29,7 +29,7 @@ type Group struct {
 	leader      int // -1: none
 	term        uint64
 	inherited   uint64 // the last entry of earlier terms, which the leader applies before it leads
-	leaderNamed bool // the test has named the leader
+	leaderNamed bool   // the test has named the leader
 	last        int64
 	changed     chan struct{}
 }

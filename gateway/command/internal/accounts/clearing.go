@@ -115,9 +115,9 @@ func (c *clearingExport) Run(ctx context.Context, p *cli.Program) error {
 	case c.Movements:
 		return c.downloadTo(ctx, p, cli.ClearingPath+"/movements?"+query)
 	}
-	f, err := os.OpenFile(c.Out, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := createOutput(c.Out)
 	if err != nil {
-		return cli.UsageErrorf("%w: specify a new file (请指定新文件)", err)
+		return err
 	}
 	if err = errors.Join(write(f), f.Close()); err != nil {
 		return errors.Join(err, os.Remove(c.Out))
@@ -125,9 +125,27 @@ func (c *clearingExport) Run(ctx context.Context, p *cli.Program) error {
 	return p.Print("%s: statement of %s for %s\n", c.Out, s.Region, s.Month)
 }
 
-type clearingConfirm struct {
+// createOutput creates a file that must not exist.
+func createOutput(path string) (*os.File, error) {
+	f, err := os.OpenFile(filepath.Clean(path), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return nil, cli.UsageErrorf("%w: specify a new file (请指定新文件)", err)
+	}
+	return f, nil
+}
+
+// clearingAct has the flags of a command that changes clearing. Its reason is optional.
+type clearingAct struct {
 	cli.RemoteList
 	cli.ReasonFlag
+}
+
+func (c *clearingAct) toAct() *cli.RemoteAct {
+	return &cli.RemoteAct{Remote: c.Remote, OutputFlag: c.OutputFlag, Reason: c.Reason}
+}
+
+type clearingConfirm struct {
+	clearingAct
 
 	Round     string `arg:"" help:"Clearing round, from gateway clearing show."`
 	Peer      string `required:"" placeholder:"CODE" help:"The other region of the transfer."`
@@ -137,60 +155,52 @@ type clearingConfirm struct {
 
 // Run confirms this region's side of a transfer.
 func (c *clearingConfirm) Run(ctx context.Context, p *cli.Program) error {
-	act := cli.RemoteAct{Remote: c.Remote, OutputFlag: c.OutputFlag, Reason: c.Reason}
-	return act.PostAct(ctx, p, cli.ClearingPath+"/confirm",
+	return c.toAct().PostAct(ctx, p, cli.ClearingPath+"/confirm",
 		admin.ClearingConfirmation{Round: c.Round, Peer: c.Peer, Amount: c.Amount, Reference: c.Reference},
 		p.Out.Text("已登记，对方约十分钟内可见 / recorded. The peer will see it in about ten minutes."))
 }
 
 type clearingAccept struct {
-	cli.RemoteList
-	cli.ReasonFlag
+	clearingAct
 
 	Round string `arg:"" help:"Round or settlement that is listed under do not pay, or PEER/DAY of a corrected day."`
 }
 
 // Run makes a round or settlement payable in this region, or approves a correction.
 func (c *clearingAccept) Run(ctx context.Context, p *cli.Program) error {
-	act := cli.RemoteAct{Remote: c.Remote, OutputFlag: c.OutputFlag, Reason: c.Reason}
 	done := p.Out.Text("本统筹区已接受该批次，可以付款 / the round is payable in this region")
 	if strings.Contains(c.Round, "/") {
 		done = p.Out.Text("更正已批准，差额将计入下一份结算单 / the correction is approved, and enters the next settlement")
 	}
-	return act.PostAct(ctx, p, cli.ClearingPath+"/accept", admin.ClearingChoice{Round: c.Round}, done)
+	return c.toAct().PostAct(ctx, p, cli.ClearingPath+"/accept", admin.ClearingChoice{Round: c.Round}, done)
 }
 
 type clearingReject struct {
-	cli.RemoteList
-	cli.ReasonFlag
+	clearingAct
 
 	Round string `arg:"" help:"Round that gateway clearing show lists under do not pay."`
 }
 
 // Run gives up the round in this region.
 func (c *clearingReject) Run(ctx context.Context, p *cli.Program) error {
-	act := cli.RemoteAct{Remote: c.Remote, OutputFlag: c.OutputFlag, Reason: c.Reason}
-	return act.PostAct(ctx, p, cli.ClearingPath+"/reject", admin.ClearingChoice{Round: c.Round},
+	return c.toAct().PostAct(ctx, p, cli.ClearingPath+"/reject", admin.ClearingChoice{Round: c.Round},
 		p.Out.Text("本统筹区已作废该批次 / the round is rejected in this region"))
 }
 
 type clearingCloseOut struct {
-	cli.RemoteList
-	cli.ReasonFlag
+	clearingAct
 
 	Peer string `required:"" placeholder:"CODE" help:"The region whose pair has left the directory."`
 }
 
 // Run makes a round that only this region signs.
 func (c *clearingCloseOut) Run(ctx context.Context, p *cli.Program) error {
-	act := cli.RemoteAct{Remote: c.Remote, OutputFlag: c.OutputFlag, Reason: c.Reason}
-	return act.PostAct(ctx, p, cli.ClearingPath+"/close-out", admin.ClearingChoice{Peer: c.Peer},
+	return c.toAct().PostAct(ctx, p, cli.ClearingPath+"/close-out", admin.ClearingChoice{Peer: c.Peer},
 		p.Out.Text("已生成批次，请查看 gateway clearing show / the round was created: see gateway clearing show"))
 }
 
 type clearingSettle struct {
-	cli.RemoteList
-	cli.ReasonFlag
+	clearingAct
 
 	Hold      string `arg:"" help:"ID that gateway clearing show lists under irregular."`
 	As        string `required:"" enum:"paid,written_off,returned" placeholder:"END" help:"How it is settled: ${enum}."`
@@ -199,11 +209,10 @@ type clearingSettle struct {
 
 // Run ends an irregular item in this region.
 func (c *clearingSettle) Run(ctx context.Context, p *cli.Program) error {
-	act := cli.RemoteAct{Remote: c.Remote, OutputFlag: c.OutputFlag, Reason: c.Reason}
 	done := p.Out.Text("本统筹区已了结该项，账户未变动 / the item is settled in this region, and no account was changed")
 	if c.As == "returned" {
 		done = p.Out.Sprintf("The return is ordered. Check its result with gateway clearing show.")
 	}
-	return act.PostAct(ctx, p, cli.ClearingPath+"/settle", admin.Settlement{ID: c.Hold, As: c.As, Reference: c.Reference},
-		done)
+	return c.toAct().PostAct(ctx, p, cli.ClearingPath+"/settle",
+		admin.Settlement{ID: c.Hold, As: c.As, Reference: c.Reference}, done)
 }

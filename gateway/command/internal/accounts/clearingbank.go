@@ -32,9 +32,9 @@ func (c *clearingInstruct) Run(ctx context.Context, p *cli.Program) error {
 	if format != "xlsx" && format != "csv" {
 		return cli.UsageErrorf("--out must end in .xlsx or .csv / --out 应以 .xlsx 或 .csv 结尾")
 	}
-	f, err := os.OpenFile(c.Out, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := createOutput(c.Out)
 	if err != nil {
-		return cli.UsageErrorf("%w: specify a new file (请指定新文件)", err)
+		return err
 	}
 	list, err := cli.FetchAnswer[admin.PaymentList](ctx, p, c.Remote, http.MethodPost,
 		cli.ClearingPath+"/instruct?format="+format, nil)
@@ -103,8 +103,7 @@ const (
 )
 
 type clearingMatch struct {
-	cli.RemoteList
-	cli.ReasonFlag
+	clearingAct
 	FileChoice
 
 	File string `arg:"" help:"Statement of the region's bank account, as the bank exported it."`
@@ -135,9 +134,8 @@ func (c *clearingMatch) Run(ctx context.Context, p *cli.Program) error {
 	if err = errors.Join(err, unread); err != nil {
 		return err
 	}
-	act := cli.RemoteAct{Remote: c.Remote, OutputFlag: c.OutputFlag, Reason: c.Reason}
 	upload := admin.StatementUpload{File: content, Mapping: string(decisions), Keep: c.Keep}
-	return postBooking(ctx, p, &act, "/match", upload)
+	return postBooking(ctx, p, c.toAct(), "/match", upload)
 }
 
 type clearingAssign struct {

@@ -37,9 +37,9 @@ func (c *clearingExport) exportClaim(ctx context.Context, p *cli.Program) error 
 		return cli.UsageErrorf("%s has no clearing round: see gateway clearing show (该月尚无清算批次，请查看 gateway clearing show)",
 			claim.Month)
 	}
-	f, err := os.OpenFile(c.Out, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := createOutput(c.Out)
 	if err != nil {
-		return cli.UsageErrorf("%w: specify a new file (请指定新文件)", err)
+		return err
 	}
 	if err = errors.Join(write(f, clearing.MakeClaimTable(&claim)), f.Close()); err != nil {
 		return errors.Join(err, os.Remove(c.Out))
