@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 	"time"
 
 	"gongji/internal/bilingual"
@@ -26,7 +27,8 @@ func newPool(size int) pool {
 
 // placesOf returns the places that a request needs, in the order in which it takes them.
 func (p pool) placesOf(r Request) []chan struct{} {
-	if r.Method == http.MethodPost && (r.Path == "/v1/payments" || r.Path == settlePath || r.Path == "/v1/quotes") {
+	if r.Method == http.MethodPost &&
+		(r.Path == "/v1/payments" || strings.HasPrefix(r.Path, settlePath) || r.Path == "/v1/quotes") {
 		return []chan struct{}{p.newPayments, p.all}
 	}
 	return []chan struct{}{p.all}

@@ -56,5 +56,7 @@ func TestNewPaymentsLeaveConnectionsFree(t *testing.T) {
 		calls.Wait()
 		send("/v1/payments/settle?wait=5", 256+192+192)
 		calls.Wait()
+		send("/v1/payments/settle", 256+192+192+192)
+		calls.Wait()
 	})
 }

@@ -81,7 +81,7 @@ type Settlement struct {
 }
 
 const (
-	settlePath  = "/v1/payments/settle?wait=5" // The result is final even if the capture takes longer.
+	settlePath  = "/v1/payments/settle"
 	reversePath = "/v1/payments/reverse"
 )
 
@@ -90,7 +90,7 @@ const (
 //
 // Settle keeps no state, so any process and any key of the platform can continue a bill. To give up, use Reverse.
 func (c *Client) Settle(ctx context.Context, bill PaymentRequest) Settlement {
-	s := c.endBill(ctx, settlePath, bill)
+	s := c.endBill(ctx, settlePath+c.settleQuery, bill)
 	if isUnknownCall(s) {
 		return c.settleAtOlderRegion(ctx, bill)
 	}

@@ -34,6 +34,21 @@ type billCase struct {
 // TestSettle runs the cases of Settle and Reverse that the three clients share.
 func TestSettle(t *testing.T) {
 	t.Parallel()
+	readBillCases(t).run(t, false)
+}
+
+// TestSettleSkipsCaptureWait expects the same results from calls that do not wait. Confirm has to send wait=0, because
+// its default is 5 s.
+func TestSettleSkipsCaptureWait(t *testing.T) {
+	t.Parallel()
+	table := readBillCases(t)
+	table.Calls["settle"] = "POST /v1/payments/settle auto"
+	table.Calls["confirm"] = "POST /v1/payments/p-1/confirm?wait=0"
+	table.run(t, true)
+}
+
+func readBillCases(t *testing.T) *billCases {
+	t.Helper()
 	var table billCases
 	data, err := os.ReadFile("testdata/settle.json")
 	if err == nil {
@@ -42,15 +57,20 @@ func TestSettle(t *testing.T) {
 	if err != nil || len(table.Cases) == 0 {
 		t.Fatal("no cases:", err)
 	}
-	for _, c := range table.Cases {
+	return &table
+}
+
+func (b *billCases) run(t *testing.T, skipCaptureWait bool) {
+	t.Helper()
+	for _, c := range b.Cases {
 		t.Run(c.Name, func(t *testing.T) {
 			t.Parallel()
-			table.check(t, &c)
+			b.check(t, &c, skipCaptureWait)
 		})
 	}
 }
 
-func (b *billCases) check(t *testing.T, c *billCase) {
+func (b *billCases) check(t *testing.T, c *billCase, skipCaptureWait bool) {
 	t.Helper()
 	var script []http.HandlerFunc
 	var calls []string
@@ -61,7 +81,7 @@ func (b *billCases) check(t *testing.T, c *billCase) {
 	}
 	script = append(script, b.Responses["proxy_page"].write)
 	n := newNode(t, script...)
-	gateway := newClient(t, client.Options{Nodes: []string{n.URL}})
+	gateway := newClient(t, client.Options{Nodes: []string{n.URL}, SkipCaptureWait: skipCaptureWait})
 	endBill := gateway.Settle
 	if calls[0] == b.Calls["reverse"] {
 		endBill = gateway.Reverse

@@ -10,12 +10,9 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"gongji/gateway/internal/domain/money"
 )
-
-const settleWait = 5 * time.Second // for the capture; the decision is final even if that takes longer
 
 // billRejections are the errors by which a business rule rejects a bill that has no payment under its request ID. The
 // gateway checks them after it has looked for a retry. Every other error leaves the bill pending.
@@ -84,7 +81,7 @@ func (c *Client) tryBill(ctx context.Context, bill PaymentRequest) Settlement {
 	if p.Status != PaymentHeld {
 		return settlementOf(p)
 	}
-	decided, err := c.Confirm(ctx, p.PaymentID, Confirmation{RequestID: NewRequestID()}, settleWait)
+	decided, err := c.Confirm(ctx, p.PaymentID, Confirmation{RequestID: NewRequestID()}, c.settleWait)
 	if reason := reasonOf(err); reason == "wrong_state" || reason == "expired" { // Another decision came first.
 		decided, err = c.Payment(ctx, p.PaymentID)
 	}

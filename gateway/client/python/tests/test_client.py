@@ -351,8 +351,8 @@ def test_new_payments_leave_connections_free(start: Start) -> None:
         return transport.send(Request("POST", path, b"{}"), lambda body, _: body)
 
     with ExitStack() as busy:
-        for _ in range(96):
-            busy.enter_context(transport._places[os.getpid()].take("POST", "/v1/payments/settle?wait=5", 0))
+        for path in ["/v1/payments/settle?wait=5", "/v1/payments/settle"] * 48:
+            busy.enter_context(transport._places[os.getpid()].take("POST", path, 0))
         for path, count in ("/v1/quotes", 96), ("/v1/payments/reverse", 64):
             assert send(path) == b"{}"
             for _ in range(count):

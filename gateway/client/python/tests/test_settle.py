@@ -16,6 +16,8 @@ __all__ = ["start"]
 
 TABLE = json.loads((Path(__file__).parents[2] / "testdata/settle.json").read_bytes())
 REQUEST_ID = TABLE["request"]["request_id"]
+# Confirm has to send wait=0, because its default is 5 s.
+CALLS_WITHOUT_WAIT = {"settle": "POST /v1/payments/settle auto", "confirm": "POST /v1/payments/p-1/confirm?wait=0"}
 
 
 def respond(name: str) -> bytes:
@@ -38,13 +40,14 @@ def describe(s: Settlement) -> str:
     return " ".join(f"{name}={value}" for name, value in fields.items() if value is not None)
 
 
+@pytest.mark.parametrize("options", [{}, {"skip_capture_wait": True}], ids=["default", "skip_capture_wait"])
 @pytest.mark.parametrize("case", TABLE["cases"], ids=lambda case: case["name"])
-def test_shared_case(start: Start, case: dict[str, Any]) -> None:
+def test_shared_case(start: Start, case: dict[str, Any], options: dict[str, Any]) -> None:
     steps = [step.split() for step in case["steps"]]
     node = start(*(respond(name) for _, name in steps), respond("proxy_page"))
     amount = case.get("amount", TABLE["request"]["amount"])
     request = msgspec.convert(TABLE["request"] | {"amount": amount}, PaymentRequest)
-    with Client([node.url], None) as client:
+    with Client([node.url], None, **options) as client:
         end_bill = client.reverse if steps[0][0] == "reverse" else client.settle
         s = end_bill(request, request_id=REQUEST_ID)
     assert " ".join(str(part) for part in (s.state, s.cash_due, s.reason) if part is not None) == case["result"]
@@ -54,7 +57,8 @@ def test_shared_case(start: Start, case: dict[str, Any]) -> None:
     calls = [target + mode for target, mode in zip(node.targets, modes, strict=True)]
     if case.get("may_retry"):
         calls = list(dict.fromkeys(calls))
-    assert calls == [TABLE["calls"][call] for call, _ in steps]
+    expected = TABLE["calls"] | (CALLS_WITHOUT_WAIT if options else {})
+    assert calls == [expected[call] for call, _ in steps]
 
 
 def test_a_released_program_keeps_working(start: Start) -> None:

@@ -6,7 +6,7 @@ from contextlib import ExitStack, contextmanager
 from threading import Semaphore
 
 CONNECTIONS = 256
-SETTLE_PATH = "/v1/payments/settle?wait=5"  # The result is final even if the capture takes longer.
+SETTLE_PATH = "/v1/payments/settle"
 
 
 class PoolFullError(Exception):
@@ -23,7 +23,7 @@ class Places:
     def take(self, method: str, path: str, deadline: float) -> Iterator[None]:
         """Wait for half of the remaining time, so that the response still has time to arrive."""
         until = (time.monotonic() + deadline) / 2
-        is_new = method == "POST" and path in ("/v1/payments", SETTLE_PATH, "/v1/quotes")
+        is_new = method == "POST" and path.partition("?")[0] in ("/v1/payments", SETTLE_PATH, "/v1/quotes")
         with ExitStack() as taken:
             for places in (self._new_payments, self._all) if is_new else (self._all,):
                 if not places.acquire(timeout=max(until - time.monotonic(), 0)):

@@ -98,7 +98,7 @@ def _create(client: "Client", bill: PaymentRequest, request_id: str) -> Payment:
 
 def _confirm(client: "Client", held: Payment) -> Payment:
     try:
-        return client.confirm(held.payment_id, request_id=secrets.token_hex(16))
+        return client.confirm(held.payment_id, request_id=secrets.token_hex(16), wait=client._settle_wait)
     except RefusedError as refusal:
         if refusal.problem.code not in ("wrong_state", "expired"):
             raise

@@ -38,6 +38,11 @@ class Client:
     RefusedError or UnknownOutcomeError. `certificate` names the files of a client certificate that the client keeps
     renewed, and `tls` has one that it leaves alone. Only a testnet takes calls without a signer.
     A call with `cursor` returns one page: ask again with its `next_cursor` while there is one.
+
+    With `skip_capture_wait`, `settle` returns as soon as the result is final. By default, it also waits up to 5 s for
+    the capture. The result and the cash due are the same, but the payment is usually still "capturing", so its
+    `captured` and `shortfall` are not final. Until the capture ends, `create_refund` is rejected with "wrong_state".
+    You can call `reverse` at once: it waits for the capture and then refunds, and is pending if that takes too long.
     """
 
     def __init__(
@@ -49,10 +54,12 @@ class Client:
         certificate: CertificateFiles | None = None,
         attempt: float = 35,
         patience: float = 60,
+        skip_capture_wait: bool = False,
     ) -> None:
         if tls and certificate:
             raise ValueError("pass either tls or certificate")
         self._transport = Transport(nodes, signer, tls, attempt, patience)
+        self._settle_wait = 0 if skip_capture_wait else 5  # The result is final even if the capture takes longer.
         self._files, self._chain, self._renew_at = certificate, b"", float("inf")
         if certificate:
             self._load_certificate(certificate)

@@ -19,7 +19,8 @@ __all__ = ["Settlement", "reverse", "settle"]
 
 def settle(client: "Client", bill: PaymentRequest, request_id: str) -> Settlement:
     """Implement Client.settle."""
-    settlement = _end_bill(client, SETTLE_PATH, bill, request_id)
+    query = f"?wait={client._settle_wait}" if client._settle_wait else ""
+    settlement = _end_bill(client, SETTLE_PATH + query, bill, request_id)
     if _is_unknown_call(settlement):
         return settle_at_older_region(client, bill, request_id)
     if settlement.result == "paid":

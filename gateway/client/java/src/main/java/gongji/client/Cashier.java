@@ -12,7 +12,7 @@ import java.util.Optional;
 
 /** The cashier's two calls. Settle gives a bill a final result, and reverse undoes a request whatever its outcome. */
 record Cashier(Client client, String requestId, PaymentRequest bill) {
-  static final String SETTLE_PATH = "/v1/payments/settle?wait=5"; // The result is final even if the capture is slower.
+  static final String SETTLE_PATH = "/v1/payments/settle";
 
   /** The JSON of both calls. */
   record Response(
@@ -21,7 +21,8 @@ record Cashier(Client client, String requestId, PaymentRequest bill) {
       @Nullable String field, String message, String messageZh, @Nullable Payment payment) {}
 
   BillResult settle() {
-    BillResult result = endBill(SETTLE_PATH);
+    String query = client.settleWaitSeconds > 0 ? "?wait=" + client.settleWaitSeconds : "";
+    BillResult result = endBill(SETTLE_PATH + query);
     return isUnknownCall(result) ? new OlderCashier(client, requestId, bill).settle() : result;
   }
 

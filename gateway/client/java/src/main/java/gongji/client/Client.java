@@ -29,20 +29,38 @@ public final class Client {
   private static final int BILL_MAX = 256 << 20; // about a million rows
   private static final long RENEW_EVERY_MILLIS = 3_600_000; // between automatic attempts
 
-  /** The client certificate (see {@link Tls}), how long one try may take, and how long a call is repeated. */
-  public record Options(@Nullable SSLContext tls, Duration attempt, Duration patience) {
+  /**
+   * The client certificate (see {@link Tls}), how long one try may take, and how long a call is repeated.
+   *
+   * <p>With skipCaptureWait, settleBill and settle return as soon as the result is final. By default, they also wait up
+   * to 5 s for the capture. The result and the cash due are the same, but the payment is usually still "capturing", so
+   * its captured and shortfall are not final. Until the capture ends, createRefund is rejected with "wrong_state". You
+   * can call reverse at once: it waits for the capture and then refunds, and is pending if that takes too long.
+   */
+  public record Options(@Nullable SSLContext tls, Duration attempt, Duration patience, boolean skipCaptureWait) {
     public Options {
       if (attempt.toMillis() <= 0 || patience.toMillis() <= 0) {
         throw new IllegalArgumentException("attempt and patience must be greater than 0");
       }
     }
 
+    /** Lets settle wait for the capture. */
+    public Options(@Nullable SSLContext tls, Duration attempt, Duration patience) {
+      this(tls, attempt, patience, false);
+    }
+
     /** Gives a try 35 s and a call 60 s. */
     public Options(@Nullable SSLContext tls) {
       this(tls, Duration.ofSeconds(35), Duration.ofSeconds(60));
     }
+
+    /** Returns a copy with that value of skipCaptureWait. */
+    public Options withSkipCaptureWait(boolean skip) {
+      return new Options(tls, attempt, patience, skip);
+    }
   }
 
+  final int settleWaitSeconds; // for the capture; the result is final even if that takes longer
   private final Transport transport;
   private final AtomicLong renewAt = new AtomicLong(Long.MAX_VALUE);
   private CertificateFiles files;
@@ -56,6 +74,7 @@ public final class Client {
   /** Makes a client; nodes are base addresses. */
   public Client(List<String> nodes, @Nullable Signer signer, Options options) {
     transport = new Transport(nodes, signer, options);
+    settleWaitSeconds = options.skipCaptureWait() ? 0 : 5;
   }
 
   /** Makes a client that keeps its certificate renewed. The files replace the tls of the options. */

@@ -22,8 +22,6 @@ import java.util.Set;
  * expires.
  */
 record OlderCashier(Client client, String requestId, PaymentRequest bill) {
-  private static final int WAIT_SECONDS = 5; // for the capture; the decision is final even if that takes longer
-
   // By these errors, a business rule rejects a bill that has no payment under its request ID. The gateway checks them
   // after it has looked for a retry. Every other error leaves the bill pending.
   private static final Set<String> BILL_REJECTIONS = Set.of(
@@ -110,7 +108,7 @@ record OlderCashier(Client client, String requestId, PaymentRequest bill) {
 
   private Payment confirm(Payment held) {
     try {
-      return client.confirm(held.paymentId(), Client.newRequestId(), null, WAIT_SECONDS);
+      return client.confirm(held.paymentId(), Client.newRequestId(), null, client.settleWaitSeconds);
     } catch (GatewayException.Refused e) {
       if (!Set.of("wrong_state", "expired").contains(reasonOf(e))) {
         throw e;

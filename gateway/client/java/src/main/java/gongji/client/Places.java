@@ -13,7 +13,8 @@ final class Places {
   private final Semaphore newPayments = new Semaphore(CONNECTIONS * 3 / 4, true);
 
   private static boolean isNew(Call call) {
-    return call.method.equals("POST") && List.of("/v1/payments", Cashier.SETTLE_PATH, "/v1/quotes").contains(call.path);
+    String path = call.path.split("\\?", 2)[0];
+    return call.method.equals("POST") && List.of("/v1/payments", Cashier.SETTLE_PATH, "/v1/quotes").contains(path);
   }
 
   /** Waits for half of the remaining time, so that the response still has time to arrive. */

@@ -133,7 +133,8 @@ class ClientTest {
     String empty = answer(200, "{}", "");
     var options = new Client.Options(null, Duration.ofSeconds(6), Duration.ofSeconds(6));
     var transport = new Transport(List.of(node(empty, empty)), null, options);
-    for (int i = 0; i < 96; i++) {
+    for (int i = 0; i < 48; i++) {
+      assertTrue(transport.places.take(new Call("POST", "/v1/payments/settle"), System.nanoTime()));
       assertTrue(transport.places.take(new Call("POST", "/v1/payments/settle?wait=5"), System.nanoTime()));
     }
     for (var limit : List.of(Map.entry("/v1/quotes", 96), Map.entry("/v1/payments/reverse", 64))) {
@@ -268,7 +269,19 @@ class ClientTest {
 
   @Test
   void settleAndReverseFollowTheSharedCases() throws IOException {
+    followBillCases(readBillCases(), new Client.Options(null));
+  }
+
+  @Test
+  void settleSkipsTheCaptureWait() throws IOException {
     JsonNode table = readBillCases();
+    // Confirm has to send wait=0, because its default is 5 s.
+    table.withObject("/calls").put("settle", "POST /v1/payments/settle auto")
+        .put("confirm", "POST /v1/payments/p-1/confirm?wait=0");
+    followBillCases(table, new Client.Options(null).withSkipCaptureWait(true));
+  }
+
+  void followBillCases(JsonNode table, Client.Options options) throws IOException {
     assertTrue(table.get("cases").size() > 0);
     for (JsonNode c : table.get("cases")) {
       var script = new ArrayList<String>();
@@ -280,7 +293,7 @@ class ClientTest {
       }
       script.add(respond(table, "proxy_page"));
       seen.clear();
-      var client = client(node(script.toArray(String[]::new)));
+      var client = new Client(List.of(node(script.toArray(String[]::new))), SigningTest.KEY, options);
       String id = table.at("/request/request_id").asText();
       String amount = c.path("amount").asText(table.at("/request/amount").asText());
       PaymentRequest request = requestOf(table.get("request"), amount);
