@@ -49,7 +49,7 @@ func TestRoundTripsOfAPayment(t *testing.T) {
 	onEachServer(t, func(t *testing.T, r *region) {
 		line := newProxy(t, r)
 		core := r.openWithWallet(t)
-		for wallet, most := range map[string]int64{"": 24, "wallet": 42} {
+		for wallet, most := range map[string]int64{"": 22, "wallet": 38} {
 			line.requests.Store(0)
 			payBill(t, core, "bill"+wallet, wallet)
 			if got := line.requests.Load(); got == 0 || got > most {

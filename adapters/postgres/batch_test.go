@@ -57,11 +57,12 @@ func TestRoundTripsOfAPayment(t *testing.T) {
 			line.target.Store(&folder)
 		}
 		core := r.openWithWallet(t)
-		for wallet, most := range map[string]int64{"": 14, "wallet": 26} {
+		for wallet, want := range map[string][2]int64{"": {12, 51}, "wallet": {22, 98}} {
 			line.requests.Store(0)
+			line.statements.Store(0)
 			payBill(t, core, "bill"+wallet, wallet)
-			if got := line.requests.Load(); got == 0 || got > most {
-				t.Errorf("a payment with the wallet %q took %d round trips, want at most %d", wallet, got, most)
+			if got := [2]int64{line.requests.Load(), line.statements.Load()}; got != want {
+				t.Errorf("a payment with the wallet %q took %d round trips and statements, want %d", wallet, got, want)
 			}
 		}
 		r.wantBalance(t, 3900)

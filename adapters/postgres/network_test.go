@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"regexp"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -19,6 +20,9 @@ import (
 
 const socketName = ".s.PGSQL.5432"
 
+// statementMessage matches the protocol's Execute of the unnamed portal, and the only Query of a payment.
+var statementMessage = regexp.MustCompile(`E\x00{3}\x09\x00{5}|Q\x00{3}\x0bcommit`)
+
 // address stands between the adapter and a server, as a virtual IP address and a firewall do.
 type address struct {
 	dir    string
@@ -29,6 +33,7 @@ type address struct {
 	dropAfter  atomic.Bool            // that text still reaches the server
 	shut       atomic.Bool            // new connections lose all bytes too
 	requests   atomic.Int64           // how often the adapter has sent something
+	statements atomic.Int64           // how many Execute and Query messages it has sent
 }
 
 func newAddress(t *testing.T, r *region, target string) *address {
@@ -77,6 +82,7 @@ func (a *address) forward(to, from net.Conn, generation int64, reads *atomic.Int
 	for {
 		n, err := from.Read(buffer)
 		reads.Add(1)
+		a.statements.Add(int64(len(statementMessage.FindAllIndex(buffer[:n], -1))))
 		if a.generation.Load() != generation {
 			return
 		}

@@ -68,9 +68,6 @@ func (d *database) Begin(ctx context.Context, kind sqlcore.TxKind, limit time.Du
 	if t.hasPlainBytes() {
 		t.Exec(plainBytesSQL)
 	}
-	if kind == sqlcore.TxDurable {
-		t.Exec(fillIn(d.o.Schema, "select pg_advisory_xact_lock_shared("+generationLock+")"))
-	}
 	return t, nil
 }
 
@@ -85,8 +82,12 @@ func (t *tx) Undo(ctx context.Context, savepoint string) error {
 	return t.failed
 }
 
+// lockSQL takes the generation's lock first. A function in FROM is evaluated before the select list.
+const lockSQL = "select pg_advisory_xact_lock(hashtextextended($1, 1735355495)) from pg_advisory_xact_lock_shared(" +
+	generationLock + ")"
+
 func (t *tx) Lock(ref string) {
-	t.Exec("select pg_advisory_xact_lock(hashtextextended($1, 1735355495))", ref)
+	t.Exec(fillIn(t.d.o.Schema, lockSQL), ref)
 }
 
 // serverStateSQL returns whether the server is read-only, and whether a commit waits for a synchronous standby.

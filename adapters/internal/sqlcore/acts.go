@@ -68,7 +68,9 @@ func (c *Core) carryOut(ctx context.Context, a act, call adapters.Call) error {
 // carryOut answers an act, or returns what has to be settled before.
 func (t *tx) carryOut(ctx context.Context, a *act) (*act, error) {
 	t.Lock(a.subject)
-	readKnown, isLate, readHold := t.queueAct(a.kind, a.ref), t.queueIsLate(a.notAfter), t.queueHold(a.subject)
+	readKnown, readHold := t.queueAct(a.kind, a.ref), t.queueHold(a.subject)
+	// The account's row is locked before the region's own row, as a hold does, so two calls never wait for each other.
+	clock := t.queueAccountRow(t.c.sql.accountOfHold, a.subject)
 	known, err := readKnown(ctx)
 	if err != nil {
 		return nil, err
@@ -88,7 +90,8 @@ func (t *tx) carryOut(ctx context.Context, a *act) (*act, error) {
 		a.state, a.reason, a.captured = known.state, known.reason, known.captured
 		return none, t.reportUnreturned(ctx, a.subject)
 	}
-	late, err := isLate(ctx)
+	now, err := clock(ctx)
+	late := err == nil && isLate(now, a.notAfter)
 	var done bool
 	if late { // a lost act that was in time is entered again
 		done, err = t.isTransferred(ctx, a)
@@ -128,11 +131,6 @@ func (t *tx) carryOutOnHold(ctx context.Context, h *holdRow, a *act) (*act, erro
 	var err error
 	if h.capture != "" { // its outcome decides what this act finds
 		return t.openCapture(ctx, h)
-	}
-	if h.account != "" { // before the region's own row, as a hold does: two calls never wait for each other
-		if _, err = t.lockAccountRow(ctx, h.account); err != nil {
-			return nil, err
-		}
 	}
 	a.account = h.account
 	switch a.kind {

@@ -12,12 +12,12 @@ import (
 
 func refuse(reason adapters.Reason) error { return &adapters.RefusedError{Reason: reason} }
 
-// findAccount asks the database, or the core system outside.
-func (t *tx) findAccount(ctx context.Context, p adapters.Person) (coreAccount, error) {
+// queueAccount asks the database in the next round trip. A core system outside is asked only if the result is needed.
+func (t *tx) queueAccount(ctx context.Context, p adapters.Person) pending[coreAccount] {
 	if t.c.outside == nil {
-		return t.findPerson(ctx, p)
+		return t.queuePerson(ctx, p)
 	}
-	return t.c.findOutside(ctx, p)
+	return func(ctx context.Context) (coreAccount, error) { return t.c.findOutside(ctx, p) }
 }
 
 func (c *Core) findOutside(ctx context.Context, p adapters.Person) (coreAccount, error) {
@@ -79,17 +79,23 @@ func (c *Core) Hold(ctx context.Context, call adapters.Call, p adapters.Person, 
 	var refused error
 	err := c.run(ctx, TxDurable, func(t *tx) error {
 		t.Lock(call.Ref)
-		readHold, isLate := t.queueHold(call.Ref), t.queueIsLate(call.NotAfter)
+		readHold, clock, find := t.queueHold(call.Ref), t.queueClock(), t.queueAccount(ctx, p)
 		var err error
 		if h, err = readHold(ctx); err != nil {
 			return err
 		}
 		if h.State != adapters.HoldNone {
-			refused, err = t.repeatHold(ctx, h, p, amount, floor)
+			refused, err = t.repeatHold(ctx, h, find, amount, floor)
 			return err
 		}
 		h.asked, h.floor = amount, floor
-		err = t.placeHold(ctx, h, isLate, p)
+		now, err := clock(ctx)
+		if err == nil && isLate(now, call.NotAfter) {
+			err = refuse(adapters.ReasonLate)
+		}
+		if err == nil {
+			err = t.placeHold(ctx, h, now, find, p)
+		}
 		refused = nil
 		if reason := adapters.ReasonOf(err); reason != "" {
 			h.State, h.Reason, h.Held, refused, err = adapters.HoldRefused, reason, 0, refuse(reason), nil
@@ -109,7 +115,9 @@ func (c *Core) Hold(ctx context.Context, call adapters.Call, p adapters.Person, 
 }
 
 // repeatHold is the answer to a reference that is known. A person who cannot be found now is not compared.
-func (t *tx) repeatHold(ctx context.Context, h *holdRow, p adapters.Person, amount, floor int64) (error, error) {
+func (t *tx) repeatHold(
+	ctx context.Context, h *holdRow, find pending[coreAccount], amount, floor int64,
+) (error, error) {
 	if h.asked == 0 {
 		return refuse(adapters.ReasonReleased), nil // a release came first
 	}
@@ -117,7 +125,7 @@ func (t *tx) repeatHold(ctx context.Context, h *holdRow, p adapters.Person, amou
 		return refuse(adapters.ReasonConflict), nil
 	}
 	if h.account != "" {
-		f, err := t.findAccount(ctx, p)
+		f, err := find(ctx)
 		switch {
 		case err == nil && f.name != h.account:
 			return refuse(adapters.ReasonConflict), nil
@@ -132,15 +140,10 @@ func (t *tx) repeatHold(ctx context.Context, h *holdRow, p adapters.Person, amou
 }
 
 // placeHold finds the account, decides how much can be held, and holds it. A refusal has changed nothing.
-func (t *tx) placeHold(ctx context.Context, h *holdRow, isLate pending[bool], p adapters.Person) error {
-	late, err := isLate(ctx)
-	if err != nil {
-		return err
-	}
-	if late {
-		return refuse(adapters.ReasonLate)
-	}
-	f, s, err := t.findAndLock(ctx, p)
+func (t *tx) placeHold(
+	ctx context.Context, h *holdRow, asked time.Time, find pending[coreAccount], p adapters.Person,
+) error {
+	f, s, err := t.findAndLock(ctx, asked, find, p)
 	if err != nil {
 		return err
 	}
@@ -179,28 +182,18 @@ func (t *tx) placeHold(ctx context.Context, h *holdRow, isLate pending[bool], p 
 
 // findAndLock finds an account and locks the adapter's own row of it. The balance is read again under the lock; one
 // from outside only if money moved since it was asked for.
-func (t *tx) findAndLock(ctx context.Context, p adapters.Person) (coreAccount, *accountRow, error) {
-	var asked time.Time
-	if t.c.outside != nil {
-		var err error
-		if asked, err = t.queueClock()(ctx); err != nil {
-			return coreAccount{}, nil, err
-		}
-	}
-	f, err := t.findAccount(ctx, p)
+func (t *tx) findAndLock(
+	ctx context.Context, asked time.Time, find pending[coreAccount], p adapters.Person,
+) (coreAccount, *accountRow, error) {
+	f, err := find(ctx)
 	if err != nil {
 		return f, nil, err
 	}
-	findAgain := func(ctx context.Context) (coreAccount, error) { return t.c.findOutside(ctx, p) }
-	s, err := t.lockAndQueue(ctx, f.name, func() {
-		if t.c.outside == nil {
-			findAgain = t.queuePerson(ctx, p)
-		}
-	})
+	s, err := t.lockAndQueue(ctx, f.name, func() { find = t.queueAccount(ctx, p) })
 	if err != nil || t.c.outside != nil && s.changed.Before(asked) {
 		return f, s, err
 	}
-	current, err := findAgain(ctx)
+	current, err := find(ctx)
 	if err == nil && current.name != f.name {
 		err = ErrRetry
 	}

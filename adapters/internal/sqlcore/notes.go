@@ -43,7 +43,7 @@ func (c *Core) IsHoldOf(ctx context.Context, hold string, p adapters.Person) (bo
 			return failed
 		}
 		var f coreAccount
-		if f, refused = t.findAccount(ctx, p); adapters.ReasonOf(refused) != "" {
+		if f, refused = t.queueAccount(ctx, p)(ctx); adapters.ReasonOf(refused) != "" {
 			return nil
 		}
 		same = f.name == h.account

@@ -137,6 +137,7 @@ func (c *Core) PayPremium(
 // payPremium writes the response into a. In a retry, a person who cannot be found is not compared.
 func (t *tx) payPremium(ctx context.Context, a *act, who adapters.Person, p premium) error {
 	t.Lock(a.ref)
+	clock := t.queueClock()
 	known, err := t.readAct(ctx, a.kind, a.ref)
 	if err != nil {
 		return err
@@ -154,8 +155,8 @@ func (t *tx) payPremium(ctx context.Context, a *act, who adapters.Person, p prem
 		}
 		return nil
 	}
-	late, err := t.queueIsLate(a.notAfter)(ctx)
-	if err == nil && late {
+	now, err := clock(ctx)
+	if err == nil && isLate(now, a.notAfter) {
 		err = refuse(adapters.ReasonLate)
 	}
 	if err = cmp.Or(err, unknown); err == nil {

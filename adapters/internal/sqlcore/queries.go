@@ -16,11 +16,13 @@ type queries struct {
 	account, newAccount, putAccount, held, heldAt        string
 	newMovement, entries, clock, barrier, lockGeneration string
 
-	putTakeover, lastMoved, putReturned string
+	putTakeover, lastMoved, putReturned, accountOfHold string
 }
 
 func newQueries(d Dialect) queries {
 	fill := strings.NewReplacer("{schema}", d.Schema, "{now}", d.Now, "{bytewise}", d.Bytewise).Replace
+	const lockAccount = `select account, held, taken, balance, movements, changed, year, opening from {schema}.account
+		where account = `
 	return queries{
 		hold: fill(`select account, asked, floor, state, reason, held, taken, capture, captured, refunded
 			from {schema}.hold where ref = $1`),
@@ -43,9 +45,9 @@ func newQueries(d Dialect) queries {
 		putReturned:   fill("update {schema}.act set amount = 0, captured = $3 where kind = $1 and ref = $2"),
 		putGeneration: fill("update {schema}.act set amount = $3, asked = {now} where kind = $1 and ref = $2"),
 
-		account: fill(`select held, taken, balance, movements, changed, year, opening from {schema}.account
-			where account = $1 for update`),
-		newAccount: fill("insert into {schema}.account (account) values ($1) " + d.IgnoreAccount),
+		account:       fill(lockAccount + "$1 for update"),
+		accountOfHold: fill(lockAccount + "(select account from {schema}.hold where ref = $1) for update"),
+		newAccount:    fill("insert into {schema}.account (account) values ($1) " + d.IgnoreAccount),
 		putAccount: fill(`update {schema}.account set held = $2, taken = $3, balance = $4, movements = $5,
 			changed = $6, year = $7, opening = $8 where account = $1`),
 		held: fill("select held, taken, year, opening, 0 from {schema}.account where account = $1"),

@@ -148,23 +148,29 @@ func (t *tx) lockAccountRow(ctx context.Context, account string) (*accountRow, e
 
 // lockAndQueue lets next queue the statements that follow each attempt to lock the row.
 func (t *tx) lockAndQueue(ctx context.Context, account string, next func()) (*accountRow, error) {
-	p := &accountRow{account: account}
-	var changed *time.Time // null before the first movement
-	columns := []any{&p.held, &p.taken, &p.balance, &p.movements, &changed, &p.year, &p.opening}
 	for range 2 {
-		t.Queue(t.c.sql.account, []any{account}, columns, func() {
-			if t.account = p; changed != nil {
-				p.changed = *changed
-			}
-		})
-		readClock := t.queueRow(t.c.sql.clock, nil, &p.locked)
+		readClock := t.queueAccountRow(t.c.sql.account, account)
 		next()
-		if _, err := readClock(ctx); err != nil || t.account == p {
-			return p, err
+		if _, err := readClock(ctx); err != nil || t.account != nil {
+			return t.account, err
 		}
 		t.Exec(t.c.sql.newAccount, account)
 	}
 	return nil, ErrRetry
+}
+
+// queueAccountRow locks the row that a query selects, and makes it t.account. It returns the server's clock after that.
+func (t *tx) queueAccountRow(sql, key string) pending[time.Time] {
+	p := new(accountRow)
+	var changed *time.Time // null before the first movement
+	columns := []any{&p.account, &p.held, &p.taken, &p.balance, &p.movements, &changed, &p.year, &p.opening}
+	t.account = nil
+	t.Queue(sql, []any{key}, columns, func() {
+		if t.account = p; changed != nil {
+			p.changed = *changed
+		}
+	})
+	return Await(&p.locked, t.Queue(t.c.sql.clock, nil, []any{&p.locked}, func() {}))
 }
 
 // writeMovement applies a movement to the account's row, and writes both.
@@ -183,17 +189,8 @@ func (t *tx) writeMovement(p *accountRow, taken bool, kind adapters.Kind, ref st
 	t.Exec(t.c.sql.putAccount, p.account, p.held, p.taken, p.balance, p.movements, p.changed, p.year, p.opening)
 }
 
-// queueIsLate reports whether the database's clock is past a time.
-func (t *tx) queueIsLate(notAfter time.Time) pending[bool] {
-	if notAfter.IsZero() {
-		return func(context.Context) (bool, error) { return false, nil }
-	}
-	clock := t.queueClock()
-	return func(ctx context.Context) (bool, error) {
-		now, err := clock(ctx)
-		return now.After(notAfter), err
-	}
-}
+// isLate reports whether the database's clock is past a call's time limit, if it has one.
+func isLate(now, notAfter time.Time) bool { return !notAfter.IsZero() && now.After(notAfter) }
 
 func (t *tx) queueClock() pending[time.Time] {
 	var now time.Time
