@@ -39,6 +39,7 @@ func (t *term) keepUnreturned(hold string, call coreCall) coreCall {
 		ctx, unreturned := adapters.WithUnreturned(ctx)
 		result, err := call(ctx)
 		if fen := unreturned.Load(); err == nil && fen > 0 {
+			t.mayKeep.Store(true)
 			err = t.propose(ctx, &ledger.KeepUnreturned{Ref: hold, Amount: money.Amount(fen), Returnable: t.canReturn()})
 		}
 		return result, err

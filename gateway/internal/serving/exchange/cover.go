@@ -73,9 +73,10 @@ func (t *term) canReturn() bool {
 }
 
 // returnKeptMoney offers such money to the account, so that the wallet's next hold does not take it a second time.
-// It reports whether the core system has responded to every call.
+// It reports whether the core system has responded to every call. Such money is rare, and the search for it is slow, so
+// the leader remembers whether there can be any. Only keepUnreturned adds it.
 func (t *term) returnKeptMoney(ctx context.Context, grantID string) bool {
-	if !t.canReturn() {
+	if !t.mayKeep.Load() || !t.canReturn() {
 		return true
 	}
 	items, err := leader.ReadOwnState(t.s.Log, t.s.Ledger, func(v ledger.View) ([]string, error) {

@@ -158,6 +158,22 @@ func TestWalletIsTakenOnceDespiteAWrongStatus(t *testing.T) {
 	}
 }
 
+// TestNewLeaderReturnsKeptMoney: it has not seen the call that kept the money.
+func TestNewLeaderReturnsKeptMoney(t *testing.T) {
+	t.Parallel()
+	withKeepingCore(t, func(w *walletFamily, core *keepingCore) {
+		w.bind(w.mother, regiontest.WithLimit("1000.00"))
+		w.freeWhileTerminated("cancellation")
+		for _, node := range []int{-1, 0} {
+			w.Regions[beijing].Group.SetLeader(node)
+			passTime(10 * time.Second)
+		}
+		w.setStatus(w.son, policy.StatusNormal)
+		w.wantPaid(w.mother, "100.00")
+		core.wantBalance(w.t, 4000_00)
+	})
+}
+
 // TestKeptMoneyGoesIntoSuspenseWithItsWallet: from then on, only operators can return it.
 func TestKeptMoneyGoesIntoSuspenseWithItsWallet(t *testing.T) {
 	t.Parallel()

@@ -124,6 +124,7 @@ type Exchange struct {
 type term struct {
 	searching sync.Mutex   // held while a day is searched for a peer
 	ending    atomic.Bool  // tickLedger has started endWallets
+	mayKeep   atomic.Bool  // false while no wallet of the region has kept money; see returnKeptMoney
 	lateOn    atomic.Int64 // the last day on which a late check was audited
 
 	s           *Exchange
@@ -202,6 +203,8 @@ func (s *Exchange) runTerm(ctx context.Context) error {
 		slots: newAnswerSlots(answersMax), ended: work.Done(), recalls: make(chan struct{}, 1),
 		repairs: make(chan struct{}, 1),
 	}
+	hasKept, err := leader.ReadOwnState(s.Log, s.Ledger, ledger.View.HasKept)
+	t.mayKeep.Store(hasKept || err != nil)
 	s.term.Store(t)
 	defer func() {
 		s.term.Store(nil)
