@@ -1,4 +1,5 @@
-// Package bench compares the working tree with a release, and computes the capacity that a region needs.
+// Package bench compares the working tree with a release, and computes the capacity that a region needs. It measures
+// the two recommended deployments first, and then the embedded account store.
 //
 // The two sides run in turns, each alone and from the same starting point, so that their ratio is meaningful on a
 // machine whose speed varies. Both get signed requests over mutual TLS from the same load generator.
@@ -106,7 +107,10 @@ func (b *benchmark) measureAll(ctx context.Context) (Report, error) {
 	}
 	report := Report{Machine: describeMachine()}
 	if b.Runs > 0 {
-		report, err = b.compare(ctx, sides)
+		err = b.measureDeployments(ctx, sides, &report)
+	}
+	if err == nil && b.Runs > 0 {
+		err = b.compare(ctx, sides, &report)
 	}
 	for _, s := range sides {
 		if err == nil && b.hasScenarios() {
@@ -141,39 +145,39 @@ func (b *benchmark) buildSides(ctx context.Context) ([]side, error) {
 
 // compare measures the sides in turns. The order changes in each round, and the working tree runs last, so that its
 // last folder remains for the payment archives.
-func (b *benchmark) compare(ctx context.Context, sides []side) (Report, error) {
+func (b *benchmark) compare(ctx context.Context, sides []side, report *Report) error {
 	count, tree := len(sides), len(sides)-1
 	controls, samples := make([]Sample, count), make([][]Sample, count)
 	for i := range sides {
 		b.say("Running %s without payments.", sides[i].name)
 		var err error
 		if controls[i], err = b.measureRun(ctx, sides[i], false); err != nil {
-			return Report{}, err
+			return err
 		}
 	}
 	fixed, err := b.movePayments(ctx, sides[tree])
 	if err != nil {
-		return Report{}, err
+		return err
 	}
 	for turn := range count * b.Runs {
 		i := (turn + b.Runs - 1 - turn/count) % count
 		b.say("Run %d of %d: %s.", turn/count+1, b.Runs, sides[i].name)
 		s, failed := b.measureRun(ctx, sides[i], true)
 		if failed != nil {
-			return Report{}, failed
+			return failed
 		}
 		s.Upkeep = s.Upkeep.perPayment(controls[i].Upkeep, s.Payments)
 		b.say("  For each of %d payments: %.2f CPU-ms afterward, %.0f bytes of state, %.0f bytes of archives.",
 			s.Payments, s.Upkeep.CPU, s.Upkeep.State, s.Upkeep.Evidence)
 		samples[i] = append(samples[i], s)
 	}
-	report := CompareSamples(b.Against, samples[0], samples[tree])
+	report.addSamples(b.Against, samples[0], samples[tree])
 	b.say("Moving the last run's payments to payment archives.")
 	moved, err := b.movePayments(ctx, sides[tree])
 	if err == nil {
 		report.Units.Moved = moved.perPayment(fixed, samples[tree][b.Runs-1].Payments)
 	}
-	return report, err
+	return err
 }
 
 // makeFolder lets a side create its data folder, and configures it.
@@ -264,7 +268,7 @@ func (b *benchmark) measureRun(ctx context.Context, s side, pay bool) (Sample, e
 
 // drive measures the three loads, and checks that the regions have recorded every payment.
 func (b *benchmark) drive(ctx context.Context, s side, f *federation) (Sample, error) {
-	f.load.GrantsExist = true
+	f.load.GrantsExist, f.load.Settle = true, f.offersSettle(ctx)
 	some, full := b.busyLoad("usual", clientsSome), b.busyLoad("full", clientsFull)
 	some.Profile, full.Profile = b.profileFile(s, "64-clients"), b.profileFile(s, "512-clients")
 	reports, err := load.RunSeries(ctx, f.load, []load.Load{b.loneLoad(), some, full})

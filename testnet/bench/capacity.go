@@ -10,7 +10,7 @@ import (
 
 // Units are the working tree's costs for one payment.
 type Units struct {
-	AloneCPU   float64 `json:"cpu_ms_without_batching"` // of all nodes and the broker, with one client
+	AloneCPU   float64 `json:"cpu_ms_without_batching"` // of all nodes and the broker, with one client and PostgreSQL
 	NodeMemory float64 `json:"node_memory_mib"`         // of one node with production's sizes; not for one payment
 	Kept       Upkeep  `json:"after_evidence_is_deleted"`
 	Moved      Upkeep  `json:"after_the_move_to_a_payment_archive"`

@@ -15,14 +15,17 @@ import (
 
 // Report is the result of a benchmark.
 type Report struct {
-	Machine   string        `json:"machine"`
-	Runs      int           `json:"runs"`
-	Rows      []Row         `json:"rows"`
-	Captured  int           `json:"captured"`             // by the working tree
-	Failed    int           `json:"failed"`               // declined or unanswered there
-	PerMinute []load.Minute `json:"per_minute,omitempty"` // of the long load
-	Units     *Units        `json:"units,omitempty"`      // nil without the comparison
-	Sides     []Side        `json:"sides,omitempty"`      // The working tree is the last.
+	Machine string `json:"machine"`
+	Runs    int    `json:"runs"`
+	// Deployments has the rows of the recommended deployments, and Rows those of the embedded account store.
+	Deployments []Row         `json:"deployments,omitempty"`
+	Omitted     []string      `json:"omitted,omitempty"` // what was not measured, and why
+	Rows        []Row         `json:"rows"`
+	Captured    int           `json:"captured"`             // by the working tree
+	Failed      int           `json:"failed"`               // declined or unanswered there
+	PerMinute   []load.Minute `json:"per_minute,omitempty"` // of the long load
+	Units       *Units        `json:"units,omitempty"`      // nil without the comparison
+	Sides       []Side        `json:"sides,omitempty"`      // The working tree is the last.
 }
 
 // Row compares one figure of the working tree with another figure.
@@ -54,7 +57,7 @@ const (
 // figure is one of the measurements of a run.
 type figure func(*Sample) float64
 
-func medianOf(runs []Sample, f figure) float64 {
+func medianOf[T any](runs []T, f func(*T) float64) float64 {
 	values := make([]float64, len(runs))
 	for i := range runs {
 		values[i] = f(&runs[i])
@@ -70,7 +73,13 @@ func describeMachine() string {
 // CompareSamples makes the table of both sides' runs. Each side needs at least one run. If against is empty, the table
 // has only the working tree's figures.
 func CompareSamples(against string, base, tree []Sample) Report {
-	r := Report{Machine: describeMachine(), Runs: len(tree)}
+	r := Report{Machine: describeMachine()}
+	r.addSamples(against, base, tree)
+	return r
+}
+
+func (r *Report) addSamples(against string, base, tree []Sample) {
+	r.Runs = len(tree)
 	for i := range tree {
 		r.Captured += tree[i].Payments
 	}
@@ -99,7 +108,9 @@ func CompareSamples(against string, base, tree []Sample) Report {
 		NodeMemory: memory.Gateway/nodeCount + productionExtra,
 		Kept:       Upkeep{CPU: upkeep.Gateway, State: state.Gateway, Evidence: archives.Gateway},
 	}
-	return r
+	if at := slices.IndexFunc(r.Deployments, func(row Row) bool { return row.Name == postgresAloneCPU }); at >= 0 {
+		r.Units.AloneCPU = r.Deployments[at].Gateway
+	}
 }
 
 // AddWear adds the rows of a long load with production's memory sizes.
@@ -118,24 +129,27 @@ func (r *Report) AddWear(long *load.Report) {
 	}
 }
 
-// addRate adds a row in which more is better, addCost one in which less is.
-func (r *Report) addRate(row Row) { r.addRow(row, row.Base/row.Gateway) }
-func (r *Report) addCost(row Row) { r.addRow(row, row.Gateway/row.Base) }
+func (r *Report) addRate(row Row) { r.Rows = append(r.Rows, row.asRate()) }
+func (r *Report) addCost(row Row) { r.Rows = append(r.Rows, row.asCost()) }
 
-func (r *Report) addRow(row Row, ratio float64) {
+// asRate completes a row in which more is better, and asCost one in which less is.
+func (row Row) asRate() Row { return row.withRatio(row.Base / row.Gateway) }
+func (row Row) asCost() Row { return row.withRatio(row.Gateway / row.Base) }
+
+func (row Row) withRatio(ratio float64) Row {
 	if row.Against == "" {
 		row.Base = 0
 	}
 	if row.Gateway > 0 && row.Base > 0 {
 		row.Ratio = math.Round(ratio*100) / 100
 	}
-	r.Rows = append(r.Rows, row)
+	return row
 }
 
 // Print writes the tables in Markdown.
 func (r *Report) Print(w io.Writer) error {
 	var tables []string
-	if len(r.Rows) > 0 {
+	if len(r.Deployments)+len(r.Rows) > 0 {
 		tables = append(tables, strings.Join(r.costLines(), "\n"))
 	}
 	if len(r.Sides) > 0 {
@@ -152,12 +166,10 @@ func (r *Report) costLines() []string {
 	}
 	lines := []string{
 		heading + " on " + r.Machine + ". A ratio above 1 means that the working tree's result is worse.",
-		"CPU time is that of nine nodes and the broker, without the clients.\n",
-		"| load | gateway | against | ratio |", "| --- | ---: | --- | ---: |",
+		"CPU time is that of nine nodes and the broker, without the clients and the core systems.",
 	}
-	for _, row := range r.Rows {
-		lines = append(lines, row.format())
-	}
+	lines = slices.Concat(lines, r.Omitted, formatRows("recommended deployment", r.Deployments),
+		formatRows("embedded account store", r.Rows))
 	if len(r.PerMinute) > 0 {
 		lines = append(lines, "", "| minute | CPU ms per payment | payments/s | memory MiB |",
 			"| ---: | ---: | ---: | ---: |")
@@ -170,6 +182,17 @@ func (r *Report) costLines() []string {
 	}
 	return append(lines, fmt.Sprintf("\n%d payments were captured, and %d were declined or got no response.",
 		r.Captured, r.Failed))
+}
+
+func formatRows(heading string, rows []Row) []string {
+	if len(rows) == 0 {
+		return nil
+	}
+	lines := []string{"", "| " + heading + " | gateway | against | ratio |", "| --- | ---: | --- | ---: |"}
+	for _, row := range rows {
+		lines = append(lines, row.format())
+	}
+	return lines
 }
 
 func (row Row) format() string {

@@ -58,6 +58,11 @@ func (b *benchmark) measureFloods(ctx context.Context, s side, result *Side) err
 			Profile: b.profileFile(s, kind.profile),
 		}
 		err := b.useSeed(ctx, s, func(f *federation) error {
+			reunite, err := separateCores(f.pid)
+			if err != nil {
+				b.say("The load generator shares the nodes' cores: %v.", err)
+			}
+			defer reunite()
 			// One node reports the memory of the whole process, at a ninth of the cost.
 			one := probe.New([]probe.Node{{API: f.nodes[0].APIURL(), Admin: f.nodes[0].AdminURL()}})
 			defer one.Close()

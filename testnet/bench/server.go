@@ -72,6 +72,7 @@ func runCommand(ctx context.Context, args ...string) error {
 type federation struct {
 	load   load.Options
 	nodes  []topology.Node
+	pid    int
 	ahead  time.Duration // of its clock
 	input  io.WriteCloser
 	output *bufio.Scanner
@@ -95,7 +96,9 @@ func (b *benchmark) use(ctx context.Context, s side, ahead time.Duration, work f
 	if err := errors.Join(inputErr, outputErr, cmd.Start()); err != nil {
 		return fmt.Errorf("bench: %w", err)
 	}
-	f := &federation{nodes: b.plan().Nodes(), ahead: ahead, input: input, output: bufio.NewScanner(output)}
+	f := &federation{
+		nodes: b.plan().Nodes(), pid: cmd.Process.Pid, ahead: ahead, input: input, output: bufio.NewScanner(output),
+	}
 	limit := time.AfterFunc(waitMax, kill)
 	err := f.awaitReady(ctx)
 	limit.Stop()
@@ -124,6 +127,12 @@ func (f *federation) awaitReady(ctx context.Context) error {
 		deaf := slices.DeleteFunc(slices.Clone(f.nodes), func(n topology.Node) bool { return runner.HearsAll(ctx, n) })
 		return len(f.nodes)-len(deaf) >= len(topology.Regions()), nil // Only leaders hear other regions.
 	})
+}
+
+// offersSettle reports whether a side is paid with settle. Release 0.5.0 and earlier ones get a hold and a
+// confirmation, as their own clients send them.
+func (f *federation) offersSettle(ctx context.Context) bool {
+	return load.OffersSettle(ctx, f.load.Regions[f.nodes[0].Region])
 }
 
 // advance moves the federation's clock forward, and returns the number of log entries that its nodes have applied.

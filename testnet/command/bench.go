@@ -23,11 +23,14 @@ import (
 )
 
 // These repeat the defaults of the flags.
-const defaultAgainst, defaultRuns, defaultAccounts = "3f32f0cd", 3, 3000
+const defaultAgainst, defaultRuns, defaultAccounts = "0.5.0", 3, 3000
+
+// defaultRevision is that of defaultAgainst. Earlier releases had formerDefault as the flag's default.
+const defaultRevision, formerDefault = "098f75e6", "3f32f0cd"
 
 // benchCommand is the command that starts both sides itself and compares them.
 type benchCommand struct {
-	Against string `help:"Git revision or folder to compare with. Empty: none." default:"3f32f0cd" placeholder:"REV|DIR"`
+	Against string `help:"Git revision or folder to compare with. Empty: none." default:"0.5.0" placeholder:"REV|DIR"`
 
 	Runs         int           `help:"Number of runs of each side, alternating. 0: no comparison of costs." default:"3"`
 	Window       time.Duration `help:"Duration of each load." default:"8s"`
@@ -84,13 +87,16 @@ func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 	if filepath.Base(b.Against) == "skeleton" { // Release 0.2.0 compared with this folder, which no longer exists.
 		b.Against = bench.Release
 	}
+	if b.Against == defaultAgainst {
+		b.Against = defaultRevision
+	}
 	report, err := bench.Run(ctx, bench.Options{
 		Against: b.Against, BasePort: b.BasePort, Accounts: b.LoadAccounts, Runs: b.Runs, Window: b.Window,
 		Long: b.Long, ClientsMax: max(b.ClientsMax, 1), Progress: s.err, Overload: b.Overload, Season: b.Season,
 		Delay: b.Delay, Silence: b.Silence, Kafka: b.Kafka, Profiles: b.Profiles, Device: sdf,
 		Connect: func(dir string) (load.Options, func(), error) { return loadOptions(dir, s) },
 	})
-	if len(report.Rows)+len(report.Sides) == 0 {
+	if len(report.Deployments)+len(report.Rows)+len(report.Sides) == 0 {
 		return err
 	}
 	return errors.Join(err, report.Print(s.out), b.writeJSON(s.out, report))
@@ -118,6 +124,10 @@ func (b *benchCommand) prepareOutput() error {
 	return nil
 }
 
+func (b *benchCommand) hasOtherSide() bool {
+	return b.Against != defaultAgainst && b.Against != formerDefault
+}
+
 func (b *benchCommand) hasScenario() bool {
 	return b.Long != 0 || b.Overload || b.Season || b.Delay != 0
 }
@@ -138,7 +148,7 @@ func (b *benchCommand) checkFlags() error {
 		}
 	}
 	switch {
-	case b.SDF != "" && (scenario || b.Peers != 0 || b.Against != defaultAgainst):
+	case b.SDF != "" && (scenario || b.Peers != 0 || b.hasOtherSide()):
 		return usage.Errorf("%w: --sdf cannot be combined with --against, --peers, --long or a scenario", ErrUsage)
 	case b.Runs == 0 && !scenario:
 		return usage.Errorf("%w: --runs 0 needs --long, --overload, --season or --delay", ErrUsage)
@@ -190,7 +200,7 @@ func (b *benchCommand) checkLargeFlags() error {
 }
 
 func (b *benchCommand) runLarge(ctx context.Context, s outputStreams) error {
-	if b.Against == defaultAgainst { // That release cannot build the state.
+	if !b.hasOtherSide() { // A second side doubles a run of hours, so the user must ask for it.
 		b.Against = ""
 	}
 	report, err := large.Run(ctx, large.Options{

@@ -197,6 +197,8 @@ func loadOptions(dir string, s outputStreams) (load.Options, func(), error) {
 		second, pooled = connect(quiet), connect(fresh)
 	}
 	platform.Connections = load.InFlightMax
+	hurried := platform
+	hurried.SkipCaptureWait = true
 	done := func() {
 		p.Close()
 		from.Close()
@@ -208,8 +210,8 @@ func loadOptions(dir string, s outputStreams) (load.Options, func(), error) {
 		}
 	}
 	return load.Options{
-		Regions: connect(platform), Quiet: second, Pooled: pooled, Pairs: pairs, Clients: load.ClientsStandard,
-		Probe: p, Books: checkFederation(dir, session, from), Progress: s.err,
+		Regions: connect(platform), Quiet: second, Pooled: pooled, Hurried: connect(hurried), Pairs: pairs,
+		Clients: load.ClientsStandard, Probe: p, Books: checkFederation(dir, session, from), Progress: s.err,
 	}, done, nil
 }
 

@@ -58,6 +58,7 @@ func compileServer(ctx context.Context, l topology.Layout) ([]string, error) {
 // server is the running reference server.
 type server struct {
 	command []string // command line without the sub-command
+	address string   // on which it listens
 	cmd     *exec.Cmd
 	stdin   io.Closer // the server's input: the server ends when it is closed, also by the end of this process
 }
@@ -79,8 +80,13 @@ func startServer(ctx context.Context, l topology.Layout, plan topology.Plan) (*s
 	if err != nil {
 		return nil, err
 	}
+	return runServer(l, run, plan.CoreAddress())
+}
+
+// runServer starts a compiled reference server with the files of a layout.
+func runServer(l topology.Layout, run []string, address string) (*server, error) {
 	args := append([]string{"-c", superviseScript, l.CorePID(), run[0], "-Dclock.file=" + l.ClockFile()}, run[1:]...)
-	args = append(args, "serve", "--accounts", l.CoreAccounts(), "--data", l.CoreBook(), "--listen", plan.CoreAddress())
+	args = append(args, "serve", "--accounts", l.CoreAccounts(), "--data", l.CoreBook(), "--listen", address)
 	s := &server{command: run, cmd: exec.Command("sh", args...)} //nolint:gosec,noctx // the reference server; stop ends it
 	log, err := os.OpenFile(filepath.Join(l.Cores(), "server.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -99,7 +105,8 @@ func startServer(ctx context.Context, l topology.Layout, plan topology.Plan) (*s
 		return nil, fmt.Errorf("cores: %w", err)
 	}
 	line, err := bufio.NewReader(out).ReadString('\n')
-	if err != nil || !strings.Contains(line, "http") {
+	_, url, listens := strings.Cut(line, "http://")
+	if s.address, _, _ = strings.Cut(url, "/"); err != nil || !listens {
 		return nil, errors.Join(fmt.Errorf("cores: the reference server failed to start; see %s", log.Name()), s.stop())
 	}
 	return s, nil

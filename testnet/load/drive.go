@@ -127,6 +127,15 @@ func (d *driver) awaitHold(ctx context.Context, region API, p client.Payment) (c
 func (d *driver) capturePayment(ctx context.Context, region API, paymentID, id string) error {
 	d.unconfirmed.Add(1)
 	p, err := region.Confirm(ctx, paymentID, client.Confirmation{RequestID: "c" + id}, confirmWait)
+	if err != nil {
+		return err
+	}
+	return d.awaitCapture(ctx, region, p)
+}
+
+// awaitCapture follows a confirmed payment, which the caller has counted as unconfirmed, until it is captured.
+func (d *driver) awaitCapture(ctx context.Context, region API, p client.Payment) error {
+	var err error
 	for err == nil && p.Status == client.PaymentCapturing {
 		if !poll.Pause(ctx, d.pause) {
 			return ctx.Err()
@@ -275,7 +284,7 @@ func tick(ctx context.Context, stop <-chan struct{}, rate int, begin func(n int,
 // payWhenDue makes one payment and counts its time from the moment at which it was due. It is finished also when stop
 // comes meanwhile.
 func (d *driver) payWhenDue(ctx context.Context, pair topology.Pair, due time.Time, w *window) {
-	_, err := d.makePayment(ctx, pair, d.visitID(d.next.Add(1)))
+	answered, err := d.payBill(ctx, pair, d.visitID(d.next.Add(1)))
 	if err != nil && errors.Is(context.Cause(ctx), errUnfinished) {
 		err = errUnfinished
 	} else if ctx.Err() != nil {
@@ -284,5 +293,5 @@ func (d *driver) payWhenDue(ctx context.Context, pair topology.Pair, due time.Ti
 	if err != nil {
 		d.recordFailure(err)
 	}
-	w.recordPayment(time.Since(due), err)
+	w.recordPayment(answered.Sub(due), err)
 }

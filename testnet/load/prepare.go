@@ -56,7 +56,7 @@ func (d *driver) makeGrants(ctx context.Context) error {
 func (d *driver) makeGrant(ctx context.Context, pair topology.Pair, text client.Commitment) (string, error) {
 	sum := sha256.Sum256([]byte(pair.Payer.IDNumber + pair.Beneficiary.IDNumber))
 	digest := hex.EncodeToString(sum[:])
-	g, err := d.o.Regions[pair.Payer.Region].CreateGrant(ctx, client.GrantRequest{
+	request := client.GrantRequest{
 		RequestID: "load-grant-" + digest[:32], Payer: pair.Payer.ForAPI(), Beneficiary: pair.Beneficiary.ForAPI(),
 		Relation: "parent", Channel: "national_app",
 		Consent: client.Consent{
@@ -64,7 +64,11 @@ func (d *driver) makeGrant(ctx context.Context, pair topology.Pair, text client.
 		},
 		Proofs:    []client.Proof{{Kind: "household_register", Digest: digest}},
 		ValidFrom: validFrom,
-	})
+	}
+	if d.o.Wallet != "" {
+		request.Funding, request.Limit = client.FundingVirtualLimit, d.o.Wallet
+	}
+	g, err := d.o.Regions[pair.Payer.Region].CreateGrant(ctx, request)
 	if problem, ok := errors.AsType[*client.ProblemError](err); ok && problem.Problem.Code == "duplicate_grant" {
 		return "", nil // the grant exists, and the region has forgotten its request after 400 days
 	}

@@ -31,7 +31,7 @@ type Report struct {
 	Sweep            []Step   `json:"sweep,omitempty"`
 }
 
-// Latency is the time from the request to the capture.
+// Latency is the time from the request to the capture, or with Options.Settle to its result.
 type Latency struct {
 	P50 float64 `json:"p50"`
 	P95 float64 `json:"p95"`

@@ -104,15 +104,9 @@ func ReadCoreAccounts(path string) ([]CoreAccount, error) {
 	return list.Accounts, err
 }
 
-// writeCoreFiles writes the files with which the core systems begin.
-func (m *folderMaker) writeCoreFiles() error {
-	if !m.plan.Cores {
-		return nil
-	}
-	if err := os.MkdirAll(m.layout.Cores(), 0o700); err != nil {
-		return fmt.Errorf("topology: %w", err)
-	}
-	people, err := m.layout.CorePeople(ServerRegion)
+// WriteCoreAccounts writes a region's people to a file with which the reference server opens its accounts.
+func (l Layout) WriteCoreAccounts(region, path string) error {
+	people, err := l.CorePeople(region)
 	if err != nil {
 		return err
 	}
@@ -123,10 +117,28 @@ func (m *folderMaker) writeCoreFiles() error {
 			Status: p.Status, Balance: p.Balance, Opening: p.YearOpening,
 		})
 	}
-	if err = writeJSON(m.layout.CoreAccounts(), list); err != nil {
+	return writeJSON(path, list)
+}
+
+// PostgresSettings is the section adapter for a database with the testnet's table of accounts.
+func PostgresSettings(connectionFile string) Settings {
+	statements := Settings{"connection_file": connectionFile, "account": sqlAccount, "take": sqlTake, "give": sqlGive}
+	return Settings{"kind": config.AdapterPostgres, "people_file": "", "postgres": statements}
+}
+
+// writeCoreFiles writes the files with which the core systems begin.
+func (m *folderMaker) writeCoreFiles() error {
+	if !m.plan.Cores {
+		return nil
+	}
+	if err := os.MkdirAll(m.layout.Cores(), 0o700); err != nil {
+		return fmt.Errorf("topology: %w", err)
+	}
+	if err := m.layout.WriteCoreAccounts(ServerRegion, m.layout.CoreAccounts()); err != nil {
 		return err
 	}
-	if people, err = m.layout.CorePeople(BookRegion); err != nil {
+	people, err := m.layout.CorePeople(BookRegion)
+	if err != nil {
 		return err
 	}
 	table, err := peopleTable(people)

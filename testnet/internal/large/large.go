@@ -19,6 +19,7 @@ import (
 
 	"gongji/internal/bilingual"
 	"gongji/testnet/internal/large/family"
+	"gongji/testnet/internal/relay"
 	"gongji/testnet/topology"
 )
 
@@ -60,7 +61,7 @@ type side struct {
 	clock       topology.Clock
 	db          *sql.DB
 	connection  string // to the database, without the relay
-	relay       relay
+	relay       relay.Relay
 	home, peers *process
 	abort       context.CancelCauseFunc // ends the run
 	platform    *platform

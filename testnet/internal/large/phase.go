@@ -124,7 +124,7 @@ func (s *side) withProgress(ctx context.Context, work func() error) error {
 		for began := time.Now(); poll.Pause(ctx, reportEvery); {
 			n, _ := s.countJobs(ctx) // The node is down during a restore.
 			s.say("  After %.0f s: %d SQL round trips, %d %s, %d %s, %d %s.", time.Since(began).Seconds(),
-				s.relay.trips.Load(), n[walletsJob], walletsJob, n[checkJob], checkJob, n[premiumsJob], premiumsJob)
+				s.relay.Trips.Load(), n[walletsJob], walletsJob, n[checkJob], checkJob, n[premiumsJob], premiumsJob)
 		}
 	})
 	return work()
@@ -138,13 +138,13 @@ func (s *side) measureLoad(ctx context.Context, name string, clients int, wallet
 	p.payBusily(ctx, clients, s.Window/4, fits) // This opens the connections.
 	unprofiled := s.profile("profile", name)
 	node, database, unread := s.readCPUs()
-	warm, trips, began := len(p.told), s.relay.trips.Load(), time.Now()
+	warm, trips, began := len(p.told), s.relay.Trips.Load(), time.Now()
 	p.payBusily(ctx, clients, s.Window, fits)
 	paid, took := float64(len(selectPaid(p.told[warm:]))), time.Since(began)
 	nodeAfter, databaseAfter, err := s.readCPUs()
 	if err = errors.Join(err, unread, unprofiled, ctx.Err()); err == nil && paid > 0 {
 		node, database = (nodeAfter-node)*1000/paid, (databaseAfter-database)*1000/paid
-		s.record(name, "SQL round trips of a payment", float64(s.relay.trips.Load()-trips)/paid)
+		s.record(name, "SQL round trips of a payment", float64(s.relay.Trips.Load()-trips)/paid)
 		s.record(name, "payments a second", paid/took.Seconds())
 		s.record(name, "CPU of a payment, ms", node+database)
 		s.record(name, "of which the node, ms", node)

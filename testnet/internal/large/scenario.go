@@ -44,7 +44,7 @@ func (s *side) runScenario(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", problem, err)
 	}
 	var relaying sync.WaitGroup
-	relaying.Go(func() { s.relay.serve(ctx, l, filepath.Join(s.databaseDir(), ".s.PGSQL.5432")) })
+	relaying.Go(func() { s.relay.Serve(ctx, l, "unix", filepath.Join(s.databaseDir(), ".s.PGSQL.5432")) })
 	defer relaying.Wait()
 	defer func() { _ = l.Close() }()
 	s.platform, err = s.newPlatform()
@@ -78,7 +78,7 @@ func (s *side) awaitWork(ctx context.Context, what string, done func() bool) err
 	defer cancel()
 	return await(ctx, what, func() (int, bool, error) {
 		node, database, err := s.readCPUs()
-		return int(node+database)/busySeconds + int(s.relay.trips.Load())/busyTrips, done(), err
+		return int(node+database)/busySeconds + int(s.relay.Trips.Load())/busyTrips, done(), err
 	})
 }
 
@@ -122,8 +122,8 @@ func (s *side) measureCosts(ctx context.Context) error {
 	}
 	err := errors.Join(s.measureLoad(ctx, "accounts", clientsSome, false),
 		s.measureLoad(ctx, "wallets", clientsSome, true))
-	s.relay.tripDelay.Store(int64(distance))
-	defer s.relay.tripDelay.Store(0)
+	s.relay.TripDelay.Store(int64(distance))
+	defer s.relay.TripDelay.Store(0)
 	defer s.recordMemory("full loads")
 	return errors.Join(err, s.measureLoad(ctx, "2 ms to PostgreSQL", clientsFull, false))
 }
@@ -202,7 +202,7 @@ func (s *side) recoverRegion(ctx context.Context) error {
 	if err := awaitReport(func(r *admin.Recovery) bool { return r.State.Stage == admin.RecoveryRestored }); err != nil {
 		return err
 	}
-	began, trips := time.Now(), s.relay.trips.Load()
+	began, trips := time.Now(), s.relay.Trips.Load()
 	err := s.operate(ctx, "recovery", "begin")
 	if err == nil {
 		err = awaitReport(func(r *admin.Recovery) bool { return r.State.MayFinish && r.State.Uncompared == 0 })
@@ -211,7 +211,7 @@ func (s *side) recoverRegion(ctx context.Context) error {
 		return err
 	}
 	s.record(restorePhase, "recovery, s", time.Since(began).Seconds())
-	s.record(restorePhase, "SQL round trips of the recovery", float64(s.relay.trips.Load()-trips))
+	s.record(restorePhase, "SQL round trips of the recovery", float64(s.relay.Trips.Load()-trips))
 	s.record(restorePhase, "wallets", float64(s.Grants/5))
 	if err = s.operate(ctx, "recovery", "finish"); err != nil {
 		return err
@@ -236,9 +236,9 @@ func (s *side) beginYear(ctx context.Context) error {
 		return err
 	}
 	ending := s.Grants / 10
-	s.relay.callDelay.Store(int64(slowCall))
+	s.relay.TransactionDelay.Store(int64(slowCall))
 	watch("New Year with a 200 ms core", walletsJob, ending, s.Phase)
-	s.relay.callDelay.Store(0)
+	s.relay.TransactionDelay.Store(0)
 	watch("New Year", walletsJob, ending, 2*s.Phase)
 	if !s.isTree() {
 		return nil

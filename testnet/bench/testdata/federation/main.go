@@ -3,6 +3,7 @@
 // API of release 0.2.0.
 //
 //	federation make DIR PORT ACCOUNTS
+//	federation migrate CONNECTION
 //	federation run DIR CLOCK_AHEAD HEAP_LIMIT [-core REGION] [-kafka ADDR]
 //
 // With -core, a region's accounts are in a core system in memory. With -kafka, a real broker replaces the embedded one.
@@ -29,6 +30,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
+	"gongji/adapters/postgres"
 	"gongji/gateway/config"
 	"gongji/gateway/node"
 	"gongji/testnet/broker"
@@ -40,6 +42,11 @@ import (
 const archiveEvery = 500 * time.Millisecond
 
 func main() {
+	if len(os.Args) == 3 && os.Args[1] == "migrate" {
+		_, _, err := postgres.Migrate(context.Background(), postgres.Migration{Connection: os.Args[2], Schema: "gongji"})
+		must(err)
+		return
+	}
 	if len(os.Args) < 5 {
 		must(errors.New("this program is run by testnet bench"))
 	}

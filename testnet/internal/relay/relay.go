@@ -1,4 +1,5 @@
-package large
+// Package relay puts a core system at a distance, for the benchmarks.
+package relay
 
 import (
 	"context"
@@ -11,18 +12,19 @@ import (
 	"gongji/testnet/poll"
 )
 
-// relay carries the node's connections to PostgreSQL. It counts their round trips, and can delay them.
-type relay struct {
-	trips     atomic.Int64
-	tripDelay atomic.Int64 // nanoseconds for each round trip
-	callDelay atomic.Int64 // nanoseconds for each transaction, however many round trips it has
+// Relay carries the nodes' connections to PostgreSQL or an HTTP server. It counts their round trips, and can delay
+// them.
+type Relay struct {
+	Trips            atomic.Int64
+	TripDelay        atomic.Int64 // nanoseconds for each round trip
+	TransactionDelay atomic.Int64 // nanoseconds for each transaction of PostgreSQL, however many round trips it has
 }
 
 // endOfTransaction matches PostgreSQL's CommandComplete, followed by a ReadyForQuery with the status "idle".
 var endOfTransaction = regexp.MustCompile(`(COMMIT|ROLLBACK|SELECT \d+)\x00Z\x00\x00\x00\x05I$`)
 
-// serve relays connections to a Unix socket. It returns when the listener and all connections are closed.
-func (r *relay) serve(ctx context.Context, l net.Listener, socket string) {
+// Serve relays connections to an address. It returns when the listener and all connections are closed.
+func (r *Relay) Serve(ctx context.Context, l net.Listener, network, address string) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	for {
@@ -30,9 +32,9 @@ func (r *relay) serve(ctx context.Context, l net.Listener, socket string) {
 		if err != nil {
 			return
 		}
-		far, err := new(net.Dialer).DialContext(ctx, "unix", socket)
+		far, err := new(net.Dialer).DialContext(ctx, network, address)
 		if err != nil {
-			_ = near.Close() // The node retries, as with an unavailable database.
+			_ = near.Close() // The node retries, as with an unavailable core system.
 			continue
 		}
 		var asking atomic.Bool // A request that arrives in several chunks is one round trip.
@@ -41,8 +43,8 @@ func (r *relay) serve(ctx context.Context, l net.Listener, socket string) {
 				if asking.Swap(true) {
 					return 0
 				}
-				r.trips.Add(1)
-				return r.tripDelay.Load()
+				r.Trips.Add(1)
+				return r.TripDelay.Load()
 			})
 		})
 		all.Go(func() {
@@ -54,8 +56,8 @@ func (r *relay) serve(ctx context.Context, l net.Listener, socket string) {
 	}
 }
 
-func (r *relay) delayResponse(chunk []byte) int64 {
-	if delay := r.callDelay.Load(); delay > 0 && endOfTransaction.Match(chunk) {
+func (r *Relay) delayResponse(chunk []byte) int64 {
+	if delay := r.TransactionDelay.Load(); delay > 0 && endOfTransaction.Match(chunk) {
 		return delay
 	}
 	return 0
