@@ -205,13 +205,13 @@ var paymentKinds = []Kind{
 				"payments on the console's page Citizen. If the payer does not accept them, have the institutions refund them.",
 			"请在导入的结果文件中按授权编号查到承诺书编号，据此找到共济人，再到控制台“参保人”页面查看其支付。共济人不认可的，请定点机构办理退费。"),
 		Notes: say(
-			"The amount is the largest excess over one limit. After a second correction, it includes the grant's refunds. "+
+			"The amount is the largest excess over one limit. A later correction can add the earlier amount to its own. "+
 				"For an ended binding, it is all "+
 				"that the gateway has paid under it, also before its end. "+
 				"A quota is checked only for the present benefit year, and "+
 				"its alarm names the payer's grant that has paid most. It can be false if a later row of a large file lowers "+
 				"that payer's spending again.",
-			"金额是各项超额中最大的一项，再次更正后还包含该授权下的退费。对已解除的绑定，金额是网关在其下的全部支付，含解除之前的支付。"+
+			"金额是各项超额中最大的一项，再次更正时可能包含此前告警的金额。对已解除的绑定，金额是网关在其下的全部支付，含解除之前的支付。"+
 				"年度额度只核对本年度，其告警指明该共济人名下支付最多的授权。如果大文件中靠后的行又调低了该共济人的已用金额，这条告警可能是误报。"),
 	},
 	{

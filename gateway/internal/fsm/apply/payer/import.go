@@ -164,7 +164,7 @@ func importRow(x *journal.Tx, row *ledger.ImportRow, run *importRun) state.Part 
 	}
 	x.Store(state.KeyImport, key, mark)
 	x.Remove(state.KeyImport, ledger.PartCountedRow+row.Grant.Request.ID)
-	return findQuotaExcess(x, row, 0, run).report()
+	return findQuotaExcess(x, row, row.QuotaUsed, run).report()
 }
 
 // keepValues remembers what counts of a row. A row that is over can be imported again, which lowers nothing.

@@ -59,8 +59,9 @@ func correctRow(x *journal.Tx, in *ledger.RowCorrection, run *importRun) state.P
 		return rejectRow(refuseUnapproved())
 	}
 	over, overpaid := findGrantExcess(x, c)
+	added := c.addedToQuota()
 	if run.order == nil {
-		return append(over, findQuotaExcess(x, &c.New, c.addedToQuota(), run)...).report()
+		return append(over, findQuotaExcess(x, &c.New, added, run)...).report()
 	}
 	replaceSpending(x, c)
 	if c.grant != nil {
@@ -72,7 +73,7 @@ func correctRow(x *journal.Tx, in *ledger.RowCorrection, run *importRun) state.P
 	mark.Row, mark.Values, mark.IsUnproven = c.New.WithoutPeople(), c.New.Values, c.IsUnproven
 	mark.Revision++
 	x.Store(state.KeyImport, ledger.PartImportedRow+key, mark)
-	over = append(over, findQuotaExcess(x, &c.New, 0, run)...)
+	over = append(over, findQuotaExcess(x, &c.New, added, run)...)
 	raiseExcess(x, mark.GrantID, overpaid)
 	run.applied++
 	attrs := []auditlog.Attr{

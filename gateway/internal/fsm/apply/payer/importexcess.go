@@ -35,7 +35,8 @@ func (e excess) report() state.Part {
 	return state.Part{Why: &state.Explanation{Detail: e.String()}}
 }
 
-// findQuotaExcess checks this year's quota of a row's payer. planned is what the row of a dry run would add.
+// findQuotaExcess checks this year's quota of a row's payer. planned is what the row adds, or would add
+// in a dry run. Only a row that adds something leads to an alarm.
 func findQuotaExcess(x *journal.Tx, row *ledger.ImportRow, planned money.Amount, run *importRun) excess {
 	c, year := &row.Grant, x.BenefitYear(x.Now)
 	if x.Format < ledger.FormatCorrections || c.PayerFacts == nil || !c.PayerFacts.Known ||
@@ -47,9 +48,12 @@ func findQuotaExcess(x *journal.Tx, row *ledger.ImportRow, planned money.Amount,
 		run.planned[payer] += planned
 	}
 	quota := run.rules.Terms("").Share.Of(money.Amount(c.PayerFacts.Account().InYear(year).Opening))
-	used := AmountUsed(x, ledger.YearUseKey(x.PersonNumber(&c.Payer), year)) + run.planned[payer]
-	run.overQuota[x.PersonNumber(&c.Payer)] = used - quota
-	return excess{}.with(string(code.AnnualQuota), used-quota)
+	number := x.PersonNumber(&c.Payer)
+	over := AmountUsed(x, ledger.YearUseKey(number, year)) + run.planned[payer] - quota
+	if planned > 0 || run.overQuota[number] > 0 {
+		run.overQuota[number] = over
+	}
+	return excess{}.with(string(code.AnnualQuota), over)
 }
 
 // addedToQuota predicts how a correction changes the quota of its year.
@@ -143,7 +147,8 @@ func findGrantExcess(x *journal.Tx, c *correction) (excess, money.Amount) {
 		wallet = g.Reserve.Overdrawn - g.Reserve.Left - c.addedToWallet()
 	}
 	over = over.with(perPaymentLimit, single.shown).with(monthlyLimit, monthly.shown).with(annualLimit, annual.shown)
-	return over.with("wallet_left", wallet), min(paid, max(single.paid, monthly.paid, annual.paid, wallet))
+	grown := addOtherExcess(x, g.ID, max(single.paid, monthly.paid, annual.paid))
+	return over.with("wallet_left", wallet), min(paid, max(grown, wallet))
 }
 
 func usedInYear(row *ledger.ImportRow, year int) money.Amount {
@@ -196,7 +201,25 @@ func raiseQuotaExcess(x *journal.Tx, payer string, over money.Amount) {
 			most, named = paid, id
 		}
 	}
-	raiseExcess(x, named, min(all, over))
+	raiseExcess(x, named, min(all, addOtherExcess(x, named, over)))
+}
+
+// findEarlierExcess returns a grant's alarm, open or resolved, unless this command has raised it.
+func findEarlierExcess(x *journal.Tx, grantID string) *ledger.AlarmRecord {
+	if a := x.FindAlarm(ledger.AlarmCorrectionExcess, grantID); a != nil && a.Raised.Before(x.Now) {
+		return a
+	}
+	return nil
+}
+
+// addOtherExcess takes an excess that has just grown. An earlier alarm that would hide it was about another limit or
+// period, so its amount is added.
+func addOtherExcess(x *journal.Tx, grantID string, grown money.Amount) money.Amount {
+	a := findEarlierExcess(x, grantID)
+	if a != nil && grown > 0 && (a.Amount > grown || a.Amount == grown && !a.IsOpen()) {
+		return grown + a.Amount
+	}
+	return grown
 }
 
 // raiseExcess takes the present excess. It adds what has been refunded of an earlier one, because only a larger amount
@@ -205,7 +228,7 @@ func raiseExcess(x *journal.Tx, grantID string, amount money.Amount) {
 	if x.Format < ledger.FormatBills || amount <= 0 {
 		return
 	}
-	if earlier := x.FindAlarm(ledger.AlarmCorrectionExcess, grantID); earlier != nil && earlier.Raised.Before(x.Now) {
+	if earlier := findEarlierExcess(x, grantID); earlier != nil {
 		var refunded money.Amount
 		for _, h := range listAllHolds(x, x.Grants.Get(grantID)) {
 			refunded += h.Refunded
