@@ -117,10 +117,11 @@ func measureHTTP(ctx context.Context, t *turn) error {
 	return nil
 }
 
+// listHTTPRows shows the wait for a final result. Without settle, a client gets that only with the capture.
 func listHTTPRows(against string, base, tree []round) []Row {
 	versus := compareRounds(against, base, tree)
-	account := versus("HTTP, one client: wait from an account, ms", "alone", pickWait)
-	wallet := versus("HTTP, one client: wait from a wallet, ms", "alone-wallet", pickWait)
+	account := versus("HTTP, one client: wait for the result from an account, ms", "alone", pickWait)
+	wallet := versus("HTTP, one client: wait for the result from a wallet, ms", "alone-wallet", pickWait)
 	slow := versus("HTTP, 512 clients: bills/s", "512-clients", pickRate)
 	quick := versus("", "512-clients-no-delay", pickRate)
 	return []Row{

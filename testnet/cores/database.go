@@ -137,7 +137,7 @@ func readDatabase(ctx context.Context, c topology.SessionCore) (*check.CoreBook,
 		year = strconv.Itoa(yearOf(time.Now()))
 	}
 	ownChange := "0"
-	if hasColumn(ctx, c, "shared") {
+	if !c.Exclusive && hasColumn(ctx, c, "shared") {
 		ownChange = "floor((i.balc + i.shared - i.opened) * 100)"
 	}
 	var m check.CoreMovement
@@ -157,7 +157,9 @@ func readDatabase(ctx context.Context, c topology.SessionCore) (*check.CoreBook,
 				if yearOf(m.At) < years[m.Account] {
 					heldAtNewYear[m.Account] = m.Held
 				}
-				b.AddOwnChange(m.Account, b.MeasureGap(m))
+				if !c.Exclusive {
+					b.AddOwnChange(m.Account, b.MeasureGap(m))
+				}
 				return b.AddMovement(m)
 			}, &m.Account, &m.At, &m.Kind, &m.Ref, &m.Amount, &m.Balance, &m.Held)
 		})

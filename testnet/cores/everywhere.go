@@ -29,7 +29,7 @@ func WithDatabases(ctx context.Context, l topology.Layout, use func([]System) er
 	}
 	var all []System
 	for _, r := range topology.Regions() {
-		tables := topology.SessionCore{Region: r.Code, Postgres: server.Connection(pgtest.User, "r"+r.Code)}
+		tables := topology.SessionCore{Region: r.Code, Postgres: server.Connection(pgtest.User, "r"+r.Code), Exclusive: true}
 		all = append(all, System{SessionCore: tables})
 		if err == nil {
 			err = pgtest.Exec(ctx, server.Connection(pgtest.User, "postgres"), "CREATE DATABASE r"+r.Code)

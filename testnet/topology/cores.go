@@ -75,6 +75,8 @@ type SessionCore struct {
 	MySQL    string   `json:"mysql,omitempty"`    // connection string of MySQL or MariaDB
 	Book     []string `json:"book,omitempty"`     // command that prints the book
 	Accounts string   `json:"accounts,omitempty"` // file that its accounts were opened from
+	// Exclusive means that only the gateway changes the database's balances, so no other change is explained.
+	Exclusive bool `json:"exclusive,omitempty"`
 }
 
 // Connection is the connection string of the core system's database, or "" if it has none.
