@@ -59,7 +59,7 @@ type Program struct {
 
 // Run carries out the command in args. Errors: ErrUsage, ErrRefused, those of Serve and of files.
 func (p *Program) Run(ctx context.Context, args []string) error {
-	own := p.newRun() // the caller may run several commands with p at once
+	own := &cli.Program{Environment: cli.Environment(*p)} // the caller may run several commands with p at once
 	program := describe(ctx, own)
 	own.Out = cli.Voice{Translator: program.NewTranslator(args, p.Stdout)}
 	own.Err = cli.Voice{Translator: program.NewTranslator(args, p.Stderr)}
@@ -76,7 +76,7 @@ func (p *Program) Run(ctx context.Context, args []string) error {
 // ReportStatus prints what gateway status prints for the responses of a region's nodes to
 // GET /admin/v1/status?core=ask. The error is ErrRefused if a check has failed.
 func (p *Program) ReportStatus(first admin.Status, others ...admin.Status) error {
-	return nodecmd.ReportStatus(p.newRun(), first, others...)
+	return nodecmd.ReportStatus(&cli.Program{Environment: cli.Environment(*p)}, first, others...)
 }
 
 // SetUpHosted runs the setup that has begun in the folder dir, until the folder is complete or ctx ends. It implements
@@ -85,16 +85,7 @@ func (p *Program) SetUpHosted(
 	ctx context.Context, dir string, log *slog.Logger,
 	listen func(ctx context.Context, addr string) (net.Listener, error), waiting func(reason string),
 ) error {
-	return setupcmd.SetUpHosted(ctx, p.newRun(), dir, log, listen, waiting)
-}
-
-// newRun copies p into the type that commands receive.
-func (p *Program) newRun() *cli.Program {
-	return &cli.Program{
-		Stdout: p.Stdout, Stderr: p.Stderr, Serve: p.Serve, Host: p.Host, Backup: p.Backup, Restore: p.Restore,
-		MoveOffline: p.MoveOffline, Protect: p.Protect, Ask: p.Ask, Secret: p.Secret, Terminal: p.Terminal,
-		Clock: p.Now, LookupEnv: p.LookupEnv,
-	}
+	return setupcmd.SetUpHosted(ctx, &cli.Program{Environment: cli.Environment(*p)}, dir, log, listen, waiting)
 }
 
 const description = "Gongji Gateway lets a medical-insurance account pay relatives' bills across regions."

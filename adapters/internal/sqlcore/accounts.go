@@ -35,11 +35,7 @@ func (r Row) number(field, column string, needed bool) (int64, error) {
 	return n, nil
 }
 
-// findPerson finds an account and checks the name.
-func (t *tx) findPerson(ctx context.Context, p adapters.Person) (coreAccount, error) {
-	return t.queuePerson(ctx, p)(ctx)
-}
-
+// queuePerson finds an account and checks the name.
 func (t *tx) queuePerson(ctx context.Context, p adapters.Person) pending[coreAccount] {
 	reads := []PendingRows{t.QueueStatement(ctx, FieldAccount, p.Number, p.IDType)}
 	if digits, ok := strings.CutSuffix(p.Number, "X"); ok { // tables have this check digit in both cases

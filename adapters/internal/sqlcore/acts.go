@@ -11,9 +11,6 @@ import (
 
 // Capture takes a part of a hold for good, and releases the rest.
 func (c *Core) Capture(ctx context.Context, call adapters.Call, hold string, amount int64) error {
-	if !adapters.ValidAmount(amount) {
-		return refuse(adapters.ReasonInvalid)
-	}
 	return c.carryOut(ctx, act{kind: actCapture, subject: hold, amount: amount}, call)
 }
 
@@ -24,9 +21,6 @@ func (c *Core) Release(ctx context.Context, call adapters.Call, hold string) err
 
 // Refund gives money of a captured hold back.
 func (c *Core) Refund(ctx context.Context, call adapters.Call, hold string, amount int64) error {
-	if !adapters.ValidAmount(amount) {
-		return refuse(adapters.ReasonInvalid)
-	}
 	return c.carryOut(ctx, act{kind: actRefund, subject: hold, amount: amount}, call)
 }
 
@@ -38,7 +32,8 @@ func (c *Core) Void(ctx context.Context, call adapters.Call, ref string) error {
 // carryOut gives an act its answer. Whatever of the same hold is under way at a core system outside is settled first.
 func (c *Core) carryOut(ctx context.Context, a act, call adapters.Call) error {
 	a.ref, a.notAfter = call.Ref, call.NotAfter
-	if !adapters.ValidRef(a.ref, a.subject) {
+	hasAmount := a.kind != actRelease && a.kind != actVoid
+	if !adapters.ValidRef(a.ref, a.subject) || hasAmount && !adapters.ValidAmount(a.amount) {
 		return refuse(adapters.ReasonInvalid)
 	}
 	for range repeatsMax {

@@ -80,9 +80,6 @@ var _ adapters.Returner = (*Core)(nil)
 
 // Return gives a reopened account what it has not taken back from a hold. See adapters.Returner.
 func (c *Core) Return(ctx context.Context, call adapters.Call, hold string, amount int64) error {
-	if !adapters.ValidAmount(amount) {
-		return refuse(adapters.ReasonInvalid)
-	}
 	return c.carryOut(ctx, act{kind: actReturn, subject: hold, amount: amount}, call)
 }
 

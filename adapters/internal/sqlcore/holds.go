@@ -39,7 +39,7 @@ func (c *Core) Person(ctx context.Context, p adapters.Person) (adapters.Account,
 	err = c.runRead(ctx, TxLookup, func(t *tx) error {
 		s, refused = accountRow{}, nil
 		if c.outside == nil {
-			f, refused = t.findPerson(ctx, p)
+			f, refused = t.queuePerson(ctx, p)(ctx)
 		}
 		if refused != nil && adapters.ReasonOf(refused) == "" {
 			return refused

@@ -29,7 +29,7 @@ func (t *tx) onOwnersAccount(ctx context.Context, h *holdRow, move func(account 
 	if err := moveNamed(h.account); !errors.Is(err, errOtherName) {
 		return err
 	}
-	f, err := t.findPerson(ctx, owner)
+	f, err := t.queuePerson(ctx, owner)(ctx)
 	_, wrong := errors.AsType[*StatementError](err)
 	switch {
 	case wrong || adapters.ReasonOf(err) != "": // The owner may have been renamed.

@@ -80,7 +80,7 @@ func (c *Core) FindPremium(ctx context.Context, p adapters.Person, purpose strin
 	var rows []Row
 	var refused error
 	err := c.runRead(ctx, TxLookup, func(t *tx) error {
-		f, failed := t.findPerson(ctx, p)
+		f, failed := t.queuePerson(ctx, p)(ctx)
 		if refused = failed; adapters.ReasonOf(failed) != "" {
 			return nil
 		}
@@ -142,7 +142,7 @@ func (t *tx) payPremium(ctx context.Context, a *act, who adapters.Person, p prem
 	if err != nil {
 		return err
 	}
-	f, unknown := t.findPerson(ctx, who)
+	f, unknown := t.queuePerson(ctx, who)(ctx)
 	if unknown != nil && adapters.ReasonOf(unknown) == "" {
 		return unknown
 	}

@@ -82,7 +82,7 @@ func (c *platformCall) openClient(p *cli.Program) (*client.Client, error) {
 	if key == nil {
 		return nil, cli.RefuseWith("%s is a public key: specify the private key", "%s 是公钥，请指定私钥", c.Key)
 	}
-	web, err := cli.Remote{CA: c.CA, TLSCert: c.TLSCert, TLSKey: c.TLSKey}.WithClock(p.Clock).HTTPClient()
+	web, err := cli.Remote{CA: c.CA, TLSCert: c.TLSCert, TLSKey: c.TLSKey}.WithClock(p.Environment.Now).HTTPClient()
 	if err != nil {
 		return nil, err
 	}

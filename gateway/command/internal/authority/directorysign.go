@@ -277,6 +277,13 @@ func (c *dirShow) Run(p *cli.Program) error {
 	return printLines(p, slices.Concat(root.Head(data, p.Now()), content, root.Ends(data, p.Now())))
 }
 
+// readSigned reads a roots file, and a directory that has not been verified yet.
+func readSigned(rootsFile, directoryFile string) (federation.Roots, []byte, error) {
+	roots, err := cli.ParseFile(rootsFile, config.FileMax, ParseRoots)
+	signed, unread := textfile.Read(directoryFile, federation.DirectoryMax)
+	return roots, signed, cmp.Or(err, unread)
+}
+
 type dirVerify struct {
 	File     string `arg:"" help:"A signed directory."`
 	Roots    string `required:"" placeholder:"FILE" help:"Roots file."`
@@ -285,11 +292,7 @@ type dirVerify struct {
 
 // Run verifies a directory as the regions do.
 func (c *dirVerify) Run(p *cli.Program) error {
-	roots, err := cli.ParseFile(c.Roots, config.FileMax, ParseRoots)
-	if err != nil {
-		return err
-	}
-	signed, err := textfile.Read(c.File, federation.DirectoryMax)
+	roots, signed, err := readSigned(c.Roots, c.File)
 	if err != nil {
 		return err
 	}
@@ -334,11 +337,7 @@ func (c *dirPublish) Run(ctx context.Context, p *cli.Program) error {
 	if c.To == "" && len(c.Brokers) == 0 {
 		return cli.UsageErrorf("specify --brokers, --to or both")
 	}
-	roots, err := cli.ParseFile(c.Roots, config.FileMax, ParseRoots)
-	if err != nil {
-		return err
-	}
-	signed, err := textfile.Read(c.File, federation.DirectoryMax)
+	roots, signed, err := readSigned(c.Roots, c.File)
 	if err != nil {
 		return err
 	}

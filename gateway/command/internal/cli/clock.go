@@ -13,10 +13,10 @@ const YearDays = 366
 
 // Now returns the time of the program's clock.
 func (p *Program) Now() time.Time {
-	if p.Clock == nil {
+	if p.Environment.Now == nil {
 		return time.Now()
 	}
-	return p.Clock()
+	return p.Environment.Now()
 }
 
 // DaysFromNow returns the time some days from now, at most so many.

@@ -108,7 +108,7 @@ func (p *Program) fillConnection(ctx context.Context, parsed *kong.Context) erro
 
 func (p *Program) completeFlags(ctx context.Context, command RemoteCommand, given map[string]bool) error {
 	r := command.ConnectionFlags()
-	r.now = p.Clock
+	r.now = p.Environment.Now
 	profile, err := p.chooseProfile(ctx, command, given)
 	if err != nil {
 		return err

@@ -11,9 +11,8 @@ import (
 	"gongji/gateway/config"
 )
 
-// Program is one run of the command line. Every command receives it. The first group of fields is copied from
-// command.Program, which documents them.
-type Program struct {
+// Environment has the fields of command.Program, which documents them.
+type Environment struct {
 	Stdout      io.Writer
 	Stderr      io.Writer
 	Serve       func(ctx context.Context, configFile string) error
@@ -25,8 +24,13 @@ type Program struct {
 	Ask         func(question string) (string, error)
 	Secret      func(question string) ([]byte, error)
 	Terminal    io.Reader
-	Clock       func() time.Time // may be nil, so commands call Now
+	Now         func() time.Time // may be nil, so commands call Program.Now
 	LookupEnv   func(name string) (string, bool)
+}
+
+// Program is one run of the command line. Every command receives it.
+type Program struct {
+	Environment
 
 	Command  string // the running command, such as "acts show"
 	Out, Err Voice  // for Stdout and for Stderr

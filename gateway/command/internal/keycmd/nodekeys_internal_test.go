@@ -69,7 +69,7 @@ func TestStoreKeysInAPartialDevice(t *testing.T) {
 		{marked, incomplete, old + " as destroyed"},
 	} {
 		for range 2 {
-			err := StoreKeys(&cli.Program{Stderr: io.Discard}, test.ring,
+			err := StoreKeys(&cli.Program{Environment: cli.Environment{Stderr: io.Discard}}, test.ring,
 				&setup.Release{Kit: kit.Kit{Keys: keys}, Restore: test.restore})
 			if !strings.Contains(fmt.Sprint(err), test.want) {
 				t.Errorf("case %d: got %v, want %q", i, err, test.want)

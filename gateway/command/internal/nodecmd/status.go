@@ -139,8 +139,8 @@ func newStatusPrinter(p *cli.Program, first *nodeStatus, all []*nodeStatus) *sta
 			s.best = n
 		}
 	}
-	if p.Clock == nil && !s.best.Now.IsZero() { // the leader's clock decides what has expired
-		s.p.Clock = func() time.Time { return s.best.Now }
+	if p.Environment.Now == nil && !s.best.Now.IsZero() { // the leader's clock decides what has expired
+		s.p.Environment.Now = func() time.Time { return s.best.Now }
 	}
 	return s
 }
@@ -191,7 +191,7 @@ func (c *Status) askMembers(ctx context.Context, first *nodeStatus) []*nodeStatu
 		other.Admin = m.Admin
 		other.Session, _ = c.TokenFile() // without one the first node has asked for none
 		asking.Go(func() {
-			quiet := &cli.Program{Stdout: io.Discard, Stderr: io.Discard} // the leader tells who is away
+			quiet := &cli.Program{Environment: cli.Environment{Stdout: io.Discard, Stderr: io.Discard}} // the leader tells who is away
 			s, err := cli.GetAnswer[nodeStatus](ctx, quiet, other, statusPath)
 			if err == nil && s.Log.ID == m.ID {
 				answers[i] = &s

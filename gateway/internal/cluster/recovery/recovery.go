@@ -89,7 +89,7 @@ func (r *Rebuilder) Run(ctx context.Context) error {
 			continue
 		}
 		for _, peer := range history.Unsettled {
-			if !history.IsPending(peer) && r.isListed(peer) {
+			if !history.IsPending(peer) && r.Ledger.InForce().IsPeer(peer) {
 				continue
 			}
 			if _, running := busy.LoadOrStore(peer, true); !running {
@@ -116,7 +116,7 @@ func (r *Rebuilder) rebuildFrom(
 	report := &ledger.ReportSource{Generation: history.Generation, Source: region}
 	switch {
 	case err != nil:
-	case region != r.Self && !r.isListed(region):
+	case region != r.Self && !r.Ledger.InForce().IsPeer(region):
 		report.Removed = true
 	case !source.Rebuilt.IsZero():
 		return // another attempt has just finished
@@ -151,10 +151,6 @@ func (r *Rebuilder) isGone(history *ledger.History, peer federation.Region, fail
 		return v.IsRetired(&in, peer)
 	})
 	return retired && err == nil
-}
-
-func (r *Rebuilder) isListed(peer federation.Region) bool {
-	return r.Ledger.InForce().IsPeer(peer)
 }
 
 // reportResult writes the result of an attempt to the log, unless the log already has it.

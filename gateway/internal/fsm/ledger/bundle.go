@@ -66,11 +66,15 @@ func (b *Bundle) RecallKeys() [][]byte {
 
 // Root is the root of the tree over the page's bundles.
 func (p *BundlePage) Root(hash federation.Hash) [federation.HashSize]byte {
+	return federation.Root(hash, p.listLeaves(hash))
+}
+
+func (p *BundlePage) listLeaves(hash federation.Hash) [][federation.HashSize]byte {
 	leaves := make([][federation.HashSize]byte, len(p.Bundles))
 	for i := range p.Bundles {
 		leaves[i] = p.Bundles[i].Leaf(hash)
 	}
-	return federation.Root(hash, leaves)
+	return leaves
 }
 
 // ProveBundle makes the proof of the bundle at a position, given all leaves of its archive.

@@ -3,6 +3,7 @@ package ledger
 // This file has the records and commands of the monthly clearing. A month is named by its first day.
 
 import (
+	"cmp"
 	"time"
 
 	"gongji/federation"
@@ -16,6 +17,16 @@ type ClearingLine struct {
 	Month      date.Date
 	Days       uint64 // the lowest bit is the month's first day; a settlement has its corrections from bit 32 on
 	AToB, BToA money.Amount
+}
+
+// IsMonthUpTo reports whether a date is the first day of a month, and not after last.
+func IsMonthUpTo(month, last date.Date) bool {
+	return month.Valid() && month <= last && month == FindMonth(month)
+}
+
+// CompareLines orders lines by their regions, and then by their month.
+func CompareLines(a, b ClearingLine) int {
+	return cmp.Or(cmp.Compare(a.A, b.A), cmp.Compare(a.B, b.B), cmp.Compare(a.Month, b.Month))
 }
 
 // Transfer is money that one region's bank is to send to another's.

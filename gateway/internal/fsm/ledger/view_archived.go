@@ -87,11 +87,7 @@ func (v View) TakeArchiveError() error {
 func (p *BundlePage) Prove(
 	hash federation.Hash, no uint64, roots [][federation.HashSize]byte, page, index int,
 ) *BundleProof {
-	leaves := make([][federation.HashSize]byte, len(p.Bundles))
-	for i := range p.Bundles {
-		leaves[i] = p.Bundles[i].Leaf(hash)
-	}
-	proof := ProveBundle(hash, no, leaves, index, p.Bundles[index])
+	proof := ProveBundle(hash, no, p.listLeaves(hash), index, p.Bundles[index])
 	proof.Position += uint32(page * PageBundles) //nolint:gosec // at most archiveBundlesMax
 	for _, node := range federation.Path(hash, roots, page) {
 		proof.Path = append(proof.Path, node[:]...)

@@ -103,9 +103,8 @@ func (s *Server) checkViewer(ctx context.Context, header http.Header) (caller, c
 	}
 	ctx, cancel := context.WithTimeout(ctx, viewerWithin)
 	defer cancel()
-	text, ok := strings.CutPrefix(header.Get("Authorization"), "Bearer ")
-	token, err := base64.RawURLEncoding.DecodeString(text)
-	if !ok || err != nil || len(token) != operator.TokenSize {
+	token, ok := readToken(header)
+	if !ok {
 		return caller{}, code.Unauthenticated
 	}
 	digest := s.Suite.Sum(token)

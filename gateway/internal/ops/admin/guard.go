@@ -106,15 +106,21 @@ func (s *Server) setHeaders(w http.ResponseWriter) {
 	}
 }
 
+// readToken returns the session token of a request, and reports whether it is well formed.
+func readToken(header http.Header) ([]byte, bool) {
+	text, ok := strings.CutPrefix(header.Get("Authorization"), "Bearer ")
+	token, err := base64.RawURLEncoding.DecodeString(text)
+	return token, ok && err == nil && len(token) == operator.TokenSize
+}
+
 // authorizeCaller finds the session of a call and checks that its operator's role has the duty. Sessions and operators
 // are in the replicated state, so a revocation counts on every node as soon as it is applied.
 func (s *Server) authorizeCaller(q *http.Request, r *route) (caller, code.Code) {
 	if s.Config.Operators.None || s.isLocalObserver(q) {
 		return caller{anonymous: true}, ""
 	}
-	text, ok := strings.CutPrefix(q.Header.Get("Authorization"), "Bearer ")
-	token, err := base64.RawURLEncoding.DecodeString(text)
-	if !ok || err != nil || len(token) != operator.TokenSize {
+	token, ok := readToken(q.Header)
+	if !ok {
 		return caller{}, code.Unauthenticated
 	}
 	who := caller{session: s.Suite.Sum(token)}

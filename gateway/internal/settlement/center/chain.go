@@ -72,7 +72,7 @@ func (m *Member) isHeadSound(h *ledger.SettlementHead) bool {
 		sum += p.Receivable - p.Payable
 	}
 	return sum == 0 && len(h.Positions) <= positionsMax && h.FindPosition(h.Center) != nil && areRoutesSound(h) &&
-		isMonthUpTo(h.Month, h.Month) && !h.CutOff.Before(ledger.FindCutOff(h.Month)) &&
+		ledger.IsMonthUpTo(h.Month, h.Month) && !h.CutOff.Before(ledger.FindCutOff(h.Month)) &&
 		h.CutOff.Sub(m.Now()) <= federation.ClockSkewMax && m.wasCenter(h.Center, h.Epoch)
 }
 

@@ -21,10 +21,6 @@ const (
 	dayMax = money.Max / 100
 )
 
-func isMonthUpTo(month, last date.Date) bool {
-	return month.Valid() && month <= last && month == ledger.FindMonth(month)
-}
-
 func isDaySound(c *ledger.ClosedDay) bool {
 	sound := c.ViaCenter && c.A.Valid() && c.B.Valid() && c.A < c.B && c.Day.Valid() && len(c.Chain) == federation.HashSize
 	for _, t := range []ledger.DayTotals{c.Sum.AToB, c.Sum.BToA} {

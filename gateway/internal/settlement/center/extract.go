@@ -20,12 +20,8 @@ const (
 	lineMax   = 400 * dayMax // more than 31 days and their corrections
 )
 
-func compareLines(a, b ledger.ClearingLine) int {
-	return cmp.Or(cmp.Compare(a.A, b.A), cmp.Compare(a.B, b.B), cmp.Compare(a.Month, b.Month))
-}
-
 func isLineUpTo(l ledger.ClearingLine, last date.Date) bool {
-	if !l.A.Valid() || !l.B.Valid() || l.A >= l.B || !isMonthUpTo(l.Month, last) {
+	if !l.A.Valid() || !l.B.Valid() || l.A >= l.B || !ledger.IsMonthUpTo(l.Month, last) {
 		return false
 	}
 	end := ledger.FindMonthEnd(l.Month)
@@ -36,7 +32,7 @@ func isLineUpTo(l ledger.ClearingLine, last date.Date) bool {
 // areLinesOf reports whether lines are well formed, in order, and all of one region.
 func areLinesOf(party federation.Region, last date.Date, lines []ledger.ClearingLine) bool {
 	for i, l := range lines {
-		if !isLineUpTo(l, last) || l.FindPeer(party) == "" || i > 0 && compareLines(lines[i-1], l) >= 0 {
+		if !isLineUpTo(l, last) || l.FindPeer(party) == "" || i > 0 && ledger.CompareLines(lines[i-1], l) >= 0 {
 			return false
 		}
 	}
@@ -68,7 +64,7 @@ func sumDeposits(all []ledger.OwnDeposit, isChosen func(*ledger.OwnDeposit) bool
 		if !isChosen(&all[i]) {
 			continue
 		}
-		if one := all[i].Deposit.Line(); len(lines) > 0 && compareLines(lines[len(lines)-1], one) == 0 {
+		if one := all[i].Deposit.Line(); len(lines) > 0 && ledger.CompareLines(lines[len(lines)-1], one) == 0 {
 			lines[len(lines)-1].Add(one)
 		} else {
 			lines = append(lines, one)
@@ -80,14 +76,14 @@ func sumDeposits(all []ledger.OwnDeposit, isChosen func(*ledger.OwnDeposit) bool
 // mergeLines completes lines with those of other pairs and months.
 func mergeLines(lines, others []ledger.ClearingLine) []ledger.ClearingLine {
 	all := slices.Concat(lines, others)
-	slices.SortStableFunc(all, compareLines)
-	return slices.CompactFunc(all, func(a, b ledger.ClearingLine) bool { return compareLines(a, b) == 0 })
+	slices.SortStableFunc(all, ledger.CompareLines)
+	return slices.CompactFunc(all, func(a, b ledger.ClearingLine) bool { return ledger.CompareLines(a, b) == 0 })
 }
 
 // findOverlap returns the first day that two lists of lines both have.
 func findOverlap(lines, others []ledger.ClearingLine) (ledger.ClearingLine, bool) {
 	for _, l := range lines {
-		if at, found := slices.BinarySearchFunc(others, l, compareLines); found && others[at].Days&l.Days != 0 {
+		if at, found := slices.BinarySearchFunc(others, l, ledger.CompareLines); found && others[at].Days&l.Days != 0 {
 			l.Days &= others[at].Days
 			return l, true
 		}

@@ -240,7 +240,7 @@ func (m *Member) isReceiptFor(v ledger.View, sent *ledger.Deposit, own *ledger.O
 	if now.Before(ledger.FindCutOff(month)) {
 		last = month
 	}
-	return r.Center == center && r.Epoch == epoch && r.Settlement >= month && isMonthUpTo(r.Settlement, last) &&
+	return r.Center == center && r.Epoch == epoch && r.Settlement >= month && ledger.IsMonthUpTo(r.Settlement, last) &&
 		d.Day.A == sent.Day.A && d.Day.B == sent.Day.B && d.ID() == sent.ID() &&
 		(d.Text() == sent.Text() || m.isGenuine(v, d, vouched)) &&
 		m.isSigned(v, ledger.SignedText{Text: r.Text(d), Region: center, By: r.By}, current)

@@ -331,7 +331,7 @@ func (c *Clearer) addEmptyDays(r *ledger.Round, lines, empty []ledger.ClearingLi
 			return l.A == e.A && l.B == e.B && l.Month == e.Month
 		})
 		if at < 0 {
-			at, _ = slices.BinarySearchFunc(tried, e, compareLines)
+			at, _ = slices.BinarySearchFunc(tried, e, ledger.CompareLines)
 			tried = slices.Insert(tried, at, ledger.ClearingLine{A: e.A, B: e.B, Month: e.Month})
 		}
 		c.addToLine(&tried[at], payable, receivable)

@@ -221,8 +221,8 @@ func (c *Clearer) matchOffers(
 			apart = append(apart, key)
 		}
 	}
-	slices.SortFunc(agreed, compareLines)
-	slices.SortFunc(apart, compareLines)
+	slices.SortFunc(agreed, ledger.CompareLines)
+	slices.SortFunc(apart, ledger.CompareLines)
 	return agreed, apart, blamed
 }
 

@@ -64,7 +64,7 @@ func (c *Clearer) FormatConfirmation(r *ledger.Round) string {
 	return fmt.Sprintf("gongji round confirmed 1\nround %s\ndigest %x\n", r.ID, c.Sealer.Hash([]byte(FormatRound(r))))
 }
 
-// makePosition needs the party's lines in the order of compareLines.
+// makePosition needs the party's lines in the order of ledger.CompareLines.
 func (c *Clearer) makePosition(party federation.Region, lines []ledger.ClearingLine) ledger.ClearingPosition {
 	p := ledger.SumPosition(party, lines)
 	p.Digest = c.Sealer.Hash(ledger.AppendLines(nil, lines))
@@ -153,7 +153,7 @@ func arePositionsSound(positions []ledger.ClearingPosition) bool {
 // isNetSound reports whether a net round from a party is well formed, has positions that sum to zero, and has transfers
 // that settle exactly those positions.
 func (c *Clearer) isNetSound(from federation.Region, r *ledger.Round) bool {
-	if r == nil || r.Net == nil || !c.isNetPeer(from) || len(r.Lines) > 0 || !isMonthUpTo(r.Month, c.FindLastMonth()) ||
+	if r == nil || r.Net == nil || !c.isNetPeer(from) || len(r.Lines) > 0 || !ledger.IsMonthUpTo(r.Month, c.FindLastMonth()) ||
 		len(r.Net.Positions) > netPartiesMax || len(r.Net.Apart) > apartMax || !arePositionsSound(r.Net.Positions) ||
 		r.FindPosition(c.Self) == nil || r.FindPosition(from) == nil || r.FindPosition(r.Organizer) == nil ||
 		slices.ContainsFunc(r.Net.Apart, func(l ledger.ClearingLine) bool {

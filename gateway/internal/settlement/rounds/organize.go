@@ -172,10 +172,10 @@ func (c *Clearer) collectLines(ctx context.Context, month date.Date, absent Abse
 
 // limitLines sorts the lines and takes what fits into a round. The others stay due.
 func (c *Clearer) limitLines(lines []ledger.ClearingLine) []ledger.ClearingLine {
-	slices.SortFunc(lines, compareLines)
+	slices.SortFunc(lines, ledger.CompareLines)
 	var taken []ledger.ClearingLine
 	parties := []federation.Region{c.Self}
-	for _, l := range slices.CompactFunc(lines, func(a, b ledger.ClearingLine) bool { return compareLines(a, b) == 0 }) {
+	for _, l := range slices.CompactFunc(lines, func(a, b ledger.ClearingLine) bool { return ledger.CompareLines(a, b) == 0 }) {
 		fresh := slices.DeleteFunc([]federation.Region{l.A, l.B}, func(r federation.Region) bool {
 			return slices.Contains(parties, r)
 		})

@@ -3,7 +3,6 @@ package rounds
 // This file says what is signed, and checks what other regions hand in.
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -56,17 +55,9 @@ func (c *Clearer) nameRound(r *ledger.Round) string {
 	return fmt.Sprintf("%s-%x", ledger.FormatMonth(r.Month), sum[:12])
 }
 
-func compareLines(a, b ledger.ClearingLine) int {
-	return cmp.Or(cmp.Compare(a.A, b.A), cmp.Compare(a.B, b.B), cmp.Compare(a.Month, b.Month))
-}
-
-func isMonthUpTo(month, last date.Date) bool {
-	return month.Valid() && month <= last && month == ledger.FindMonth(month)
-}
-
 // isLineUpTo checks the region codes too: a line feed in one would give two different rounds the same text.
 func isLineUpTo(l ledger.ClearingLine, last date.Date) bool {
-	return l.A.Valid() && l.B.Valid() && l.A < l.B && isMonthUpTo(l.Month, last) &&
+	return l.A.Valid() && l.B.Valid() && l.A < l.B && ledger.IsMonthUpTo(l.Month, last) &&
 		l.Days>>(ledger.FindMonthEnd(l.Month)-l.Month+1) == 0 &&
 		min(l.AToB, l.BToA) >= -money.Max && max(l.AToB, l.BToA) <= money.Max
 }
@@ -78,10 +69,10 @@ func (c *Clearer) isSound(r *ledger.Round) bool {
 		return false
 	}
 	parties := r.ListParties()
-	ok := r.Organizer.Valid() && isMonthUpTo(r.Month, c.FindLastMonth()) && len(r.Lines) <= linesMax &&
+	ok := r.Organizer.Valid() && ledger.IsMonthUpTo(r.Month, c.FindLastMonth()) && len(r.Lines) <= linesMax &&
 		len(parties) <= partiesMax && len(r.Transfers) < len(parties) && slices.Contains(parties, c.Self)
 	for i, l := range r.Lines {
-		ok = ok && isLineUpTo(l, r.Month) && (i == 0 || compareLines(r.Lines[i-1], l) < 0)
+		ok = ok && isLineUpTo(l, r.Month) && (i == 0 || ledger.CompareLines(r.Lines[i-1], l) < 0)
 	}
 	return ok && areSettled(sumPositions(r.Lines), r.Transfers) && r.ID == c.nameRound(r)
 }

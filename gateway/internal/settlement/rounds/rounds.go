@@ -136,7 +136,7 @@ func (c *Clearer) Answer(
 }
 
 func (c *Clearer) listDue(ctx context.Context, month date.Date) ([]ledger.ClearingLine, error) {
-	if !isMonthUpTo(month, c.FindLastMonth()) {
+	if !ledger.IsMonthUpTo(month, c.FindLastMonth()) {
 		return nil, ErrForm
 	}
 	return ReadState(ctx, c, func(v ledger.View) ([]ledger.ClearingLine, error) {
