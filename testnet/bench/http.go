@@ -23,7 +23,7 @@ import (
 const (
 	httpCall = 50 * time.Millisecond
 	kafkaHop = 30 * time.Millisecond // from one region through the broker to another
-	// httpConnections follows docs/capacity.md for 150 bills a second in each region. The default of 16 connections
+	// httpConnections follows docs/capacity.md for 160 bills a second in each region. The default of 16 connections
 	// could not carry more than 80.
 	httpConnections = 64
 	// A patient waits for the look-up, the hold request and their responses. The core systems read the beneficiary, read
