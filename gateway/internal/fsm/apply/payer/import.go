@@ -142,16 +142,19 @@ func importRow(x *journal.Tx, row *ledger.ImportRow, run *importRun) state.Part 
 		mark.GrantID = g.ID
 	}
 	forgotten := forgetRejected(x, row, run.id, rules)
+	added := row.QuotaUsed.Less(ledger.SumYears(mark.Spent)) // A dry run can only predict this.
 	if order != nil {
 		run.hasLowered = run.hasLowered || forgotten > 0
-		done.QuotaUsed += max(0, countSpending(x, row, mark, isFinal, order.ID, rules))
+		added = countSpending(x, row, mark, isFinal, order.ID, rules)
+		done.QuotaUsed += max(0, added)
 		keepPaidYears(x, row, earlier != nil)
+		findQuotaExcess(x, row, added-forgotten, run) // The spending of a rejected row can raise the alarm too.
 	}
 	if err != nil {
 		return rejectRow(err)
 	}
 	if order == nil || !isFinal {
-		return findQuotaExcess(x, row, row.QuotaUsed.Less(ledger.SumYears(mark.Spent))-forgotten, run).report()
+		return findQuotaExcess(x, row, added-forgotten, run).report()
 	}
 	run.applied++
 	done.Add(ledger.ImportTotals{Rows: 1, UsedYear: row.UsedYear})
@@ -164,7 +167,7 @@ func importRow(x *journal.Tx, row *ledger.ImportRow, run *importRun) state.Part 
 	}
 	x.Store(state.KeyImport, key, mark)
 	x.Remove(state.KeyImport, ledger.PartCountedRow+row.Grant.Request.ID)
-	return findQuotaExcess(x, row, row.QuotaUsed, run).report()
+	return findQuotaExcess(x, row, added+row.Unspent(rules)-forgotten, run).report()
 }
 
 // keepValues remembers what counts of a row. A row that is over can be imported again, which lowers nothing.
