@@ -72,8 +72,8 @@ func splitWords(line string) []string {
 
 // parseLine parses a command line without running it. Folders that the manual names need not exist.
 func parseLine(ctx context.Context, args []string) error {
-	program := Program{Stdout: io.Discard, Stderr: io.Discard}
-	if _, _, err := parse(describe(ctx, &cli.Program{Environment: cli.Environment(program)}), args); !errors.Is(err, fs.ErrNotExist) {
+	program := &cli.Program{Environment: cli.Environment{Stdout: io.Discard, Stderr: io.Discard}}
+	if _, _, err := parse(describe(ctx, program), args); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
@@ -82,9 +82,9 @@ func parseLine(ctx context.Context, args []string) error {
 // TestSmallModelHasOnlyTheNamedCommand: without it, every command would still work, but slowly.
 func TestSmallModelHasOnlyTheNamedCommand(t *testing.T) {
 	t.Parallel()
-	program := Program{Stdout: io.Discard, Stderr: io.Discard}
+	program := &cli.Program{Environment: cli.Environment{Stdout: io.Discard, Stderr: io.Discard}}
 	for line, small := range map[string]bool{"holds in-doubt --admin http://127.0.0.1:1": true, "completion bash": false} {
-		parsed, _, err := parse(describe(t.Context(), &cli.Program{Environment: cli.Environment(program)}), strings.Fields(line))
+		parsed, _, err := parse(describe(t.Context(), program), strings.Fields(line))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -59,7 +59,10 @@ func (b *benchmark) measureDeployments(ctx context.Context, sides []side, report
 		report.Omitted = append(report.Omitted, "The deployments are not compared with a release before 0.5.0.")
 	}
 	report.Runs = b.Runs
-	for _, d := range []deployment{withPostgres, withHTTP} {
+	for _, d := range []deployment{
+		{name: "PostgreSQL", start: startPostgres, measure: measurePostgres, rows: listPostgresRows},
+		{name: "HTTP", hasWallets: true, start: startHTTP, measure: measureHTTP, rows: listHTTPRows},
+	} {
 		var sites []*site
 		err := b.withSites(ctx, d, sides, nil, func(all []*site) error {
 			sites = all

@@ -32,10 +32,7 @@ const (
 	walletFloor  = accountFloor + 2*httpCall
 )
 
-var (
-	withHTTP  = deployment{name: "HTTP", hasWallets: true, start: startHTTP, measure: measureHTTP, rows: listHTTPRows}
-	errNoJava = errors.New("its core system needs JDK 17 or later, and the repository's root as the current folder")
-)
+var errNoJava = errors.New("its core system needs JDK 17 or later, and the repository's root as the current folder")
 
 // links are the relays of a site. One relay carries the calls of all core systems.
 type links struct {

@@ -16,8 +16,6 @@ import (
 // postgresAloneCPU names the row from which the capacity table takes the CPU time of a payment.
 const postgresAloneCPU = "PostgreSQL, one client: CPU ms per bill"
 
-var withPostgres = deployment{name: "PostgreSQL", start: startPostgres, measure: measurePostgres, rows: listPostgresRows}
-
 func startPostgres(ctx context.Context, s *site, use func() error) error {
 	return cores.WithDatabases(ctx, topology.Layout{Dir: s.dataDir()}, func(systems []cores.System) error {
 		fileOf := func(region string) string { return filepath.Join(s.dataDir(), "connection-"+region) }

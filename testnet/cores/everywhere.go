@@ -51,6 +51,12 @@ func WithServers(ctx context.Context, l topology.Layout, use func([]System) erro
 		return err
 	}
 	var all []System
+	var started []*server
+	defer func() {
+		for _, s := range started {
+			_ = s.stop() // Its book has been read, and is not used again.
+		}
+	}()
 	for _, r := range topology.Regions() {
 		own := topology.Layout{Dir: filepath.Join(l.Cores(), r.Code)}
 		if err = errors.Join(os.MkdirAll(own.Cores(), 0o700), l.WriteCoreAccounts(r.Code, own.CoreAccounts())); err != nil {
@@ -60,7 +66,7 @@ func WithServers(ctx context.Context, l topology.Layout, use func([]System) erro
 		if failed != nil {
 			return failed
 		}
-		defer func() { _ = s.stop() }() // Its book has been read, and is not used again.
+		started = append(started, s)
 		book := slices.Concat(run, []string{"book", "--data", own.CoreBook()})
 		all = append(all, System{topology.SessionCore{Region: r.Code, Book: book, Accounts: own.CoreAccounts()}, s.address})
 	}

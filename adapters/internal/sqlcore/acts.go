@@ -110,7 +110,7 @@ func (t *tx) carryOut(ctx context.Context, a *act) (*act, error) {
 
 // loadAccount adds the account of its hold to an act that the core system outside was told of.
 func (t *tx) loadAccount(ctx context.Context, a *act) (*act, error) {
-	h, err := t.readHold(ctx, a.subject)
+	h, err := t.queueHold(a.subject)(ctx)
 	a.account = h.account
 	return a, err
 }

@@ -208,7 +208,7 @@ func (c *Core) Status(ctx context.Context, hold string) (adapters.Hold, error) {
 	var h *holdRow
 	err := c.runRead(ctx, TxDurable, func(t *tx) error {
 		var err error
-		if h, err = t.readHold(ctx, hold); err != nil {
+		if h, err = t.queueHold(hold)(ctx); err != nil {
 			return err
 		}
 		return t.reportUnreturned(ctx, hold)

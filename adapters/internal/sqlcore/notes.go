@@ -37,7 +37,7 @@ func (c *Core) IsHoldOf(ctx context.Context, hold string, p adapters.Person) (bo
 	var same bool
 	var refused error
 	err := c.runRead(ctx, TxLookup, func(t *tx) error {
-		h, failed := t.readHold(ctx, hold)
+		h, failed := t.queueHold(hold)(ctx)
 		if failed != nil || h.account == "" {
 			refused = refuse(adapters.ReasonNotHeld)
 			return failed

@@ -62,7 +62,7 @@ func (t *tx) enterAnswer(ctx context.Context, a act, refused adapters.Reason) er
 	if known.subject != a.subject || known.amount != a.amount { // a failover lost the act, and its reference was reused
 		return ErrRetry
 	}
-	h, err := t.readHold(ctx, a.subject)
+	h, err := t.queueHold(a.subject)(ctx)
 	if err != nil {
 		return err
 	}

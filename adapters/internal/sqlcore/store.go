@@ -21,10 +21,6 @@ type holdRow struct {
 	stored       bool   // the table has the row
 }
 
-func (t *tx) readHold(ctx context.Context, ref string) (*holdRow, error) {
-	return t.queueHold(ref)(ctx)
-}
-
 func (t *tx) queueHold(ref string) pending[*holdRow] {
 	h := &holdRow{ref: ref}
 	columns := []any{

@@ -68,9 +68,10 @@ func (c *keepingCore) IsReturned(_ context.Context, hold string) (bool, error) {
 	return c.kept[hold] == 0, nil
 }
 
-// wantBalance checks what the agency's own table would show.
-func (c *keepingCore) wantBalance(t *testing.T, want int64) {
+// wantWalletTakenOnce checks that the agency's own table would show 5,000.00 less the wallet's 1,000.00.
+func (c *keepingCore) wantWalletTakenOnce(t *testing.T) {
 	t.Helper()
+	const want = 4000_00
 	passTime(time.Second)
 	a := c.Accounts()[0].Account
 	c.change(func() {
@@ -144,10 +145,10 @@ func TestWalletIsTakenOnceDespiteAWrongStatus(t *testing.T) {
 					w.wantWork(beijing, "")
 					if w.setStatus(w.son, policy.StatusNormal); waits {
 						w.SkipTime(time.Hour)
-						core.wantBalance(w.t, 4000_00)
+						core.wantWalletTakenOnce(w.t)
 					}
 					w.wantPaid(w.mother, "100.00")
-					core.wantBalance(w.t, 4000_00)
+					core.wantWalletTakenOnce(w.t)
 					w.wantWork(beijing, "")
 					if got := w.readGrant(id).LimitLeft; got != left {
 						w.t.Errorf("the wallet has %s, want %s", got, left)
@@ -170,7 +171,7 @@ func TestNewLeaderReturnsKeptMoney(t *testing.T) {
 		}
 		w.setStatus(w.son, policy.StatusNormal)
 		w.wantPaid(w.mother, "100.00")
-		core.wantBalance(w.t, 4000_00)
+		core.wantWalletTakenOnce(w.t)
 	})
 }
 
@@ -184,7 +185,7 @@ func TestKeptMoneyGoesIntoSuspenseWithItsWallet(t *testing.T) {
 		passTime(10 * time.Second)
 		w.setStatus(w.son, policy.StatusNormal)
 		w.SkipDays(1)
-		core.wantBalance(w.t, 4000_00)
+		core.wantWalletTakenOnce(w.t)
 		work := w.listWork(beijing)
 		all := strings.Join(work, ",")
 		if len(work) != 2 || !strings.Contains(all, "/r 50.00") || !strings.Contains(all, "/r 950.00") {

@@ -153,7 +153,8 @@ func arePositionsSound(positions []ledger.ClearingPosition) bool {
 // isNetSound reports whether a net round from a party is well formed, has positions that sum to zero, and has transfers
 // that settle exactly those positions.
 func (c *Clearer) isNetSound(from federation.Region, r *ledger.Round) bool {
-	if r == nil || r.Net == nil || !c.isNetPeer(from) || len(r.Lines) > 0 || !ledger.IsMonthUpTo(r.Month, c.FindLastMonth()) ||
+	if r == nil || r.Net == nil || !c.isNetPeer(from) || len(r.Lines) > 0 ||
+		!ledger.IsMonthUpTo(r.Month, c.FindLastMonth()) ||
 		len(r.Net.Positions) > netPartiesMax || len(r.Net.Apart) > apartMax || !arePositionsSound(r.Net.Positions) ||
 		r.FindPosition(c.Self) == nil || r.FindPosition(from) == nil || r.FindPosition(r.Organizer) == nil ||
 		slices.ContainsFunc(r.Net.Apart, func(l ledger.ClearingLine) bool {

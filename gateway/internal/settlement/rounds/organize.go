@@ -175,7 +175,8 @@ func (c *Clearer) limitLines(lines []ledger.ClearingLine) []ledger.ClearingLine 
 	slices.SortFunc(lines, ledger.CompareLines)
 	var taken []ledger.ClearingLine
 	parties := []federation.Region{c.Self}
-	for _, l := range slices.CompactFunc(lines, func(a, b ledger.ClearingLine) bool { return ledger.CompareLines(a, b) == 0 }) {
+	isSame := func(a, b ledger.ClearingLine) bool { return ledger.CompareLines(a, b) == 0 }
+	for _, l := range slices.CompactFunc(lines, isSame) {
 		fresh := slices.DeleteFunc([]federation.Region{l.A, l.B}, func(r federation.Region) bool {
 			return slices.Contains(parties, r)
 		})
