@@ -69,8 +69,9 @@ func (b *benchmark) measureDeployments(ctx context.Context, sides []side, report
 			return b.takeTurns(ctx, d, sites, report)
 		})
 		switch {
-		case errors.Is(err, pgtest.ErrMissing), errors.Is(err, errNoJava):
+		case errors.Is(err, pgtest.ErrMissing), errors.Is(err, errNoServer):
 			report.Omitted = append(report.Omitted, fmt.Sprintf("%s was not measured: %v.", d.name, err))
+			b.say("%s", report.Omitted[len(report.Omitted)-1])
 		case err != nil:
 			return err
 		default:

@@ -32,7 +32,7 @@ const (
 	walletFloor  = accountFloor + 2*httpCall
 )
 
-var errNoJava = errors.New("its core system needs JDK 17 or later, and the repository's root as the current folder")
+var errNoServer = errors.New("the reference server, which needs JDK 17 or later, cannot run")
 
 // links are the relays of a site. One relay carries the calls of all core systems.
 type links struct {
@@ -41,8 +41,8 @@ type links struct {
 }
 
 func startHTTP(ctx context.Context, s *site, use func() error) error {
-	if cores.CheckServer() != nil {
-		return errNoJava
+	if err := cores.CheckServer(); err != nil {
+		return fmt.Errorf("%w: %w", errNoServer, err)
 	}
 	s.links = &links{kafka: runner.KafkaRelay{Broker: netip.MustParseAddrPort(topology.KafkaAddress(s.BasePort))}}
 	return cores.WithServers(ctx, topology.Layout{Dir: s.dataDir()}, func(systems []cores.System) error {
@@ -121,12 +121,13 @@ func listHTTPRows(against string, base, tree []round) []Row {
 	wallet := versus("HTTP, one client: wait for the result from a wallet, ms", "alone-wallet", pickWait)
 	slow := versus("HTTP, 512 clients: bills/s", "512-clients", pickRate)
 	quick := versus("", "512-clients-no-delay", pickRate)
+	const same = "  the same"
 	return []Row{
 		account.asCost(),
-		Row{Name: account.Name, Gateway: account.Gateway, Against: "floor", Base: toMilliseconds(accountFloor)}.asCost(),
+		Row{Name: same, Gateway: account.Gateway, Against: "floor", Base: toMilliseconds(accountFloor)}.asCost(),
 		wallet.asCost(),
-		Row{Name: wallet.Name, Gateway: wallet.Gateway, Against: "floor", Base: toMilliseconds(walletFloor)}.asCost(),
+		Row{Name: same, Gateway: wallet.Gateway, Against: "floor", Base: toMilliseconds(walletFloor)}.asCost(),
 		slow.asRate(),
-		Row{Name: slow.Name, Gateway: slow.Gateway, Against: "without the 50 ms", Base: quick.Gateway}.asRate(),
+		Row{Name: same, Gateway: slow.Gateway, Against: "without the 50 ms", Base: quick.Gateway}.asRate(),
 	}
 }
