@@ -71,6 +71,7 @@ func (s *swarm) limitApp(form string) error {
 	}
 	b := s.newBill(r, s.citizens[0], 100)
 	b.form.Institution.Code = "P" + r.code + "00001"
+	b.form.VisitDate = currentDay().AddDays(-1).String() // A node whose clock is behind may not have reached today.
 	request := s.newBillRequest(b, "", b.form)
 	request.once = s.app.requestInEnvelope
 	got, err := s.repeatRequest(dice, "", request)
