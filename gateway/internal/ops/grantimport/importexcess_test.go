@@ -13,7 +13,7 @@ func TestRejectedRowCanShowAnExcess(t *testing.T) {
 	inBothStores(t, func(w *world) {
 		_, err := w.home.MakeGrant(w.t.Context(), w.payer, w.mother)
 		w.must(err)
-		time.Sleep(time.Second)
+		w.wait(time.Second)
 		w.wantPaid(w.mother, "800.00", "800.00")
 		w.sendFile(newRow(w.payer, w.mother, usedInYear("6000.00")), newRow(w.payer, w.child, otherReference))
 		w.wantAlarms("correction_excess 800.00")
@@ -32,7 +32,7 @@ func TestWaitingRowRaisesItsExcessOnce(t *testing.T) {
 		w.wantAlarms("correction_excess 300.00")
 		w.put(&ledger.ResolveAlarm{What: ledger.AlarmCorrectionExcess, ID: id, Reason: "accepted", By: "li"})
 		w.Bus.Mend(lane)
-		time.Sleep(time.Minute)
+		w.wait(time.Minute)
 		w.wantImport("imported", row)
 		w.wantAlarms("")
 	})
