@@ -191,7 +191,7 @@ func (c *Status) askMembers(ctx context.Context, first *nodeStatus) []*nodeStatu
 		other.Admin = m.Admin
 		other.Session, _ = c.TokenFile() // without one the first node has asked for none
 		asking.Go(func() {
-			// The leader reports who is away.
+			// The leader reports which nodes are unreachable.
 			quiet := &cli.Program{Environment: cli.Environment{Stdout: io.Discard, Stderr: io.Discard}}
 			s, err := cli.GetAnswer[nodeStatus](ctx, quiet, other, statusPath)
 			if err == nil && s.Log.ID == m.ID {
