@@ -64,7 +64,8 @@ func (o *officeTrial) report(m memberKeys, renewal []byte, vetoes ...string) {
 }
 
 func (m memberKeys) asRenewal() papers.Renewal {
-	return papers.Renewal{Region: m.code, Sign: m.keys[0].ID, Seal: m.keys[1].ID, CSR: m.csr}
+	made := time.Now().Add(m.r.ahead).UTC().Truncate(time.Second)
+	return papers.Renewal{Region: m.code, Made: made, Sign: m.keys[0].ID, Seal: m.keys[1].ID, CSR: m.csr}
 }
 
 // request reports a request for new keys, and returns them with the request.
@@ -98,6 +99,31 @@ func (o *officeTrial) renewWithExceptions(patterns ...string) {
 	if said, err := o.want(o.renew, patterns...); !errors.Is(err, command.ErrDoubtful) {
 		o.t.Fatal(said)
 	}
+}
+
+// TestStatusAsksBeforeTheRegionsWarn: an authority that renews only when its status fails has two weeks before
+// a region warns, which is 45 days after its request for new keys, or 60 days before the directory expires.
+func TestStatusAsksBeforeTheRegionsWarn(t *testing.T) {
+	t.Parallel()
+	o := newOfficeTrial(t, 2)
+	next, request := o.request(o.members[0])
+	o.ahead = 29 * officeDay
+	o.report(o.members[0], request)
+	o.must(o.status, "ok +renewal.*110000")
+	o.ahead = 31 * officeDay
+	o.mustRefuse(o.status, "FAIL +renewal.*has waited 30 days", "gateway office renew")
+	o.must(o.renew)
+	o.publish()
+	o.must(o.status)
+	if o.listed(next).ID == "" {
+		t.Error("the requested key is not listed")
+	}
+
+	untilWarning := time.Until(o.published().Expires()) - federation.ExpiryWarning
+	o.ahead = untilWarning - 15*officeDay
+	o.must(o.status)
+	o.ahead = untilWarning - 13*officeDay
+	o.mustRefuse(o.status, "FAIL +directory.*version and expiry")
 }
 
 // TestRenewalWaitsForVetoes: a renewed key becomes valid only 14 days after its publication, and a veto in that

@@ -1,6 +1,6 @@
 package authority
 
-// This file has gateway office renew, the federation authority's monthly command.
+// This file has gateway office renew, which the federation authority runs when gateway office status asks for it.
 
 import (
 	"cmp"

@@ -45,6 +45,7 @@ type renewals struct {
 
 	exceptions []finding.Finding
 	events     []officeEvent
+	isOverdue  bool // An added request is older than requestWaitMax.
 }
 
 // renewal is a stored request. csr is nil if it is malformed.
@@ -330,6 +331,7 @@ func (r *renewals) add(d *federation.DirectoryData, q renewal, start time.Time) 
 	q.member.Keys = alone.Members[0].Keys
 	r.room -= 2 * (len(keys[0].Certificate) + len(keys[1].Certificate)) // more than they take
 	r.note(eventRenewed, q)
+	r.isOverdue = r.isOverdue || r.now.Sub(q.paper.Body.Made) > requestWaitMax
 	return nil
 }
 

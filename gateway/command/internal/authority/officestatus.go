@@ -22,8 +22,17 @@ import (
 	trusted "gongji/gateway/trust"
 )
 
-// silentAfter is how old a member's newest report may be when the inbox is read.
-const silentAfter = 7 * oneDay
+const (
+	// silentAfter is how old a member's newest report may be when the inbox is read.
+	silentAfter = 7 * oneDay
+
+	// The authority renews when this command asks. These two leave it two weeks before the regions begin to warn.
+	renewBefore    = federation.ExpiryWarning + 14*oneDay
+	requestWaitMax = 30 * oneDay
+
+	renewEN = "Run gateway office renew, and then sign and publish."
+	renewZH = "请执行 gateway office renew，然后签名并发布。"
+)
 
 type officeStatus struct {
 	OfficeFolder
@@ -106,19 +115,19 @@ func (c *officeStatus) reportDraft(out *officeReport, r *renewals, roots federat
 func judgeOfficeEnds(d *federation.Directory, now time.Time) []finding.Finding {
 	var all []finding.Finding
 	add := func(f finding.Finding, name any, end time.Time) {
-		if end.Sub(now) > federation.ExpiryWarning {
+		if end.Sub(now) > renewBefore {
 			f = finding.Pass(f.EN, f.ZH)
 		}
 		all = append(all, f.Show(fmt.Sprint(name, ", ", end.Format(time.DateOnly))))
 	}
-	const zh, en = "请执行 gateway office renew，然后签名并发布。", "Run gateway office renew, and then sign and publish."
-	add(finding.Fail("version and expiry of the directory", "目录的版本和到期日").Fix(en, zh), d.Version(), d.Expires())
+	add(finding.Fail("version and expiry of the directory", "目录的版本和到期日").Fix(renewEN, renewZH),
+		d.Version(), d.Expires())
 	var ca trusted.Expiry
 	for _, e := range trusted.Expiries(federation.DirectoryData{
 		Authorities: d.Data().Authorities, RevocationLists: d.Data().RevocationLists,
 	}) {
 		if e.Kind == trusted.KindList {
-			add(finding.Fail("expiry of the revocation list", "吊销列表的到期日").Fix(en, zh), e.Name, e.At)
+			add(finding.Fail("expiry of the revocation list", "吊销列表的到期日").Fix(renewEN, renewZH), e.Name, e.At)
 		} else if e.At.After(ca.At) {
 			ca = e
 		}
@@ -155,6 +164,10 @@ func (r *renewals) reportRenewals(out *officeReport, d federation.DirectoryData)
 	if len(revoked) > 0 {
 		out.add("renewal", finding.Fail("a veto or a revocation in the draft is not published", "草稿中的否决或吊销尚未发布").
 			Show(joinSome(revoked)).Fix("Sign and publish the draft now.", "请立即签名并发布。"))
+	}
+	if r.isOverdue {
+		out.add("renewal", finding.Fail("a request for new keys has waited 30 days", "有换发申请已等待 30 天").
+			Fix(renewEN, renewZH))
 	}
 	if len(pending) > 0 {
 		out.add("renewal", finding.Pass("requests that wait for the next gateway office renew",

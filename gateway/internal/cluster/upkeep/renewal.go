@@ -24,7 +24,7 @@ const (
 	// renewBefore leaves a month for the authority and the veto period, before the warning at 60 days.
 	renewBefore = 150 * day
 	keyAgeMin   = 90 * day // younger keys skip the region's yearly day
-	answerDue   = 45 * day // the authority renews monthly
+	answerDue   = 45 * day // The authority's status asks for a renewal after 30 days.
 	yearDays    = 365
 
 	droppedAfter = 60 * day // an expired signing key stays in the directory at least this long
