@@ -5,5 +5,5 @@ import "embed"
 
 // Files has the pages of this folder, and the pictures and example files that they link to.
 //
-//go:embed *.md *.csv *.json *.yaml adr operations reference
+//go:embed *.md *.csv *.json *.yaml adr guides operations reference
 var Files embed.FS

@@ -2,7 +2,7 @@
 
 package main_test
 
-// This file runs docs/operations/upgrade.md for Beijing and Shanghai, while Fuzhou runs release 0.2.0.
+// This file runs docs/operations/earlier-releases.md for Beijing and Shanghai, while Fuzhou runs release 0.2.0.
 
 import (
 	"encoding/json"
@@ -77,7 +77,7 @@ func (f *mixedFederation) changeOver() {
 // get that key.
 func (f *mixedFederation) prepareChangeover() *changeover {
 	c := &changeover{mixedFederation: f, folder: f.t.TempDir(), regions: f.session.Regions[:2]}
-	page, err := os.ReadFile(filepath.Join("..", "docs", "operations", "upgrade.md"))
+	page, err := os.ReadFile(filepath.Join("..", "docs", "operations", "earlier-releases.md"))
 	f.must(err)
 	_, steps, _ := strings.Cut(string(page), "\n### Change over to inboxes\n")
 	steps, _, _ = strings.Cut(steps, "\n## ")

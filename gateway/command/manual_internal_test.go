@@ -22,7 +22,10 @@ func TestTypedCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	typed := 0
-	for _, name := range []string{"rules", "kafka", "embedded-store", "capacity", "connect", "reference/commands"} {
+	for _, name := range []string{
+		"rules", "kafka", "embedded-store", "capacity", "connect", "reference/commands",
+		"guides/pilot", "guides/hospital", "guides/day", "guides/clearing", "guides/restore",
+	} {
 		pages = append(pages, "../../docs/"+name+".md")
 	}
 	for _, page := range pages {
@@ -30,8 +33,11 @@ func TestTypedCommands(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, block := range regexp.MustCompile("(?s)```(?:sh)?\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
-			for _, args := range commandLines(block[1]) {
+		for _, block := range regexp.MustCompile("(?s)```(\\w*)\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
+			if block[1] != "" && block[1] != "sh" {
+				continue
+			}
+			for _, args := range commandLines(block[2]) {
 				typed++
 				if err := parseLine(t.Context(), args); err != nil {
 					t.Errorf("%s: gateway %s: %v", page, strings.Join(args, " "), err)
@@ -45,7 +51,7 @@ func TestTypedCommands(t *testing.T) {
 }
 
 // commandLines finds the calls of the gateway in a piece of shell, split into words. The output of another command is
-// replaced by a 1, and the Kafka flags of docs/operations/setup.md by an example.
+// replaced by a 1, and the Kafka flags of the first guide by an example.
 func commandLines(text string) [][]string {
 	text = regexp.MustCompile(`\\\n\s*`).ReplaceAllString(text, "")
 	text = strings.NewReplacer("$kafka", "--brokers kafka:9093", "$make", "--make", "$authority", "--keys a").Replace(text)

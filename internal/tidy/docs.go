@@ -123,9 +123,9 @@ func (t *Tree) findMissingPages(f *File, line int, text string) []Finding {
 // hasPage looks for a page from the top of the tree, and in the folder that cites it and the ones above.
 func (t *Tree) hasPage(dir, name string) bool {
 	for ; dir != "."; dir = path.Dir(dir) {
-		if f := t.Find(path.Join(dir, name)); f != nil {
-			return !hasMoved(f)
+		if t.Find(path.Join(dir, name)) != nil {
+			return true
 		}
 	}
-	return t.Find(name) != nil && !hasMoved(t.Find(name))
+	return t.Find(name) != nil
 }

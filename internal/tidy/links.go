@@ -3,7 +3,6 @@ package tidy
 // This file checks that links between pages have a target, and that every page can be reached.
 
 import (
-	"bytes"
 	"path"
 	"regexp"
 	"strings"
@@ -15,8 +14,7 @@ var (
 	linkInTitle = regexp.MustCompile(`\[([^\]]*)\]\([^)]*\)`)
 )
 
-// checkLinks: every link from a page to a file or heading of this repository has a target, which is not
-// a page that has moved.
+// checkLinks: every link from a page to a file or heading of this repository has a target.
 func checkLinks(t *Tree) []Finding {
 	var found []Finding
 	for _, f := range t.Files {
@@ -52,16 +50,11 @@ func checkReachable(t *Tree) []Finding {
 	}
 	var found []Finding
 	for _, f := range t.Files {
-		if f.IsIn("docs") && path.Ext(f.Path) == ".md" && !reached[f.Path] && !hasMoved(f) {
+		if f.IsIn("docs") && path.Ext(f.Path) == ".md" && !reached[f.Path] {
 			found = append(found, Finding{f.Path, 0, "cannot be reached from README.md: link it in docs/README.md"})
 		}
 	}
 	return found
-}
-
-// hasMoved reports whether a page only links to its successor. It stays because released programs print its path.
-func hasMoved(f *File) bool {
-	return f != nil && (bytes.HasPrefix(f.Data, []byte("# Moved\n")) || bytes.HasPrefix(f.Data, []byte("# 已迁移\n")))
 }
 
 // linkExists reports whether a link of a page finds its file or folder, and its heading there.
@@ -72,9 +65,6 @@ func (t *Tree) linkExists(from *File, link string) bool {
 		place := path.Join(from.Dir(), name)
 		if target = t.Find(place); target == nil {
 			return t.hasFolder(place)
-		}
-		if hasMoved(target) {
-			return false
 		}
 	}
 	if heading == "" || path.Ext(target.Path) != ".md" {

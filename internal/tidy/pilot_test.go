@@ -9,25 +9,28 @@ import (
 	"gongji/internal/tidy"
 )
 
-// TestPilotReadsLittle (R-44): until its first real payment, a pilot reads that part of the pilot's path and each
-// section that it links, as far as the next heading. A link without a heading leads to the introduction.
+var codeBlock = regexp.MustCompile("(?s)```.*?```")
+
+// TestPilotReadsLittle (R-44): until its first real payment, a pilot reads the first guide and each section that it
+// links, as far as the next heading. A link without a heading leads to the introduction.
+// The guide's own commands and output do not count.
 func TestPilotReadsLittle(t *testing.T) {
 	tree := loadHouse(t)
-	checklist, _, found := strings.Cut(string(tree.Find("docs/pilot.md").Data), "\n## The first month\n")
-	links := regexp.MustCompile(`\]\(([^)#]+)#?([^)]*)\)`).FindAllStringSubmatch(checklist, -1)
-	if !found || len(links) < 20 {
-		t.Fatalf("found only %d links before the first month: the search is broken", len(links))
+	guide := codeBlock.ReplaceAllString(string(tree.Find("docs/guides/pilot.md").Data), "")
+	links := regexp.MustCompile(`\]\(([^)#]+)#?([^)]*)\)`).FindAllStringSubmatch(guide, -1)
+	if len(links) < 5 || len(links) > 20 {
+		t.Fatalf("the guide has %d links: a pilot should not need more than 20", len(links))
 	}
-	words, seen := len(strings.Fields(checklist)), map[string]bool{}
+	words, seen := len(strings.Fields(guide)), map[string]bool{}
 	for _, link := range links {
 		if !seen[link[0]] {
 			seen[link[0]] = true
-			n := countSection(t, tree.Find(path.Join("docs", link[1])), link[2])
+			n := countSection(t, tree.Find(path.Join("docs/guides", link[1])), link[2])
 			words += n
 			t.Logf("%5d %s#%s", n, link[1], link[2])
 		}
 	}
-	if t.Logf("%5d in total", words); words > 8000 {
+	if t.Logf("%5d in total", words); words > 5000 {
 		t.Errorf("a pilot reads %d words: move what it needs only later to another section", words)
 	}
 }

@@ -143,15 +143,15 @@ func (f *federation) recoverLocalPayments() {
 // replaceLostWallet creates a wallet with a new request, after the lost one has paid 90.00 of its 100.00.
 func (f *federation) replaceLostWallet(payer, beneficiary person, hold string) {
 	f.t.Helper()
-	bj, page := f.beijing, readSection(f.t, "operations/recovery.md", "Holds of a lost grant")
+	bj, page := f.beijing, readSection(f.t, "reference/alarms.md", "Recovery after a restore")
 	wallet := f.openWallet(payer, beneficiary)
 	f.awaitLinks(f.shanghai) // Each side compares the link by itself, and declines payments until it has finished.
 	if rest := f.pay(f.shanghai, f.bill(f.shanghai, beneficiary, "50.00", "auto"), "captured"); rest.Captured != "10.00" {
 		f.t.Errorf("the lost wallet had 10.00 left, and its replacement has paid %s", rest.Captured)
 	}
-	f.run("", f.as(operator, bj.nodes[0], fill(f.t, page.command("payment show"), "HOLD", hold)),
+	f.run("", f.as(operator, bj.nodes[0], fill(f.t, page.command("payment show HOLD"), "HOLD", hold)),
 		payer.number[len(payer.number)-4:])
-	f.byOperators(bj, fill(f.t, page.command("recovery attribute"), "HOLD GRANT", hold+" "+wallet))
+	f.byOperators(bj, fill(f.t, page.command("recovery attribute HOLD"), "HOLD GRANT", hold+" "+wallet))
 }
 
 // acceptLostCommit removes the newest hold from the running database, as a failover can.

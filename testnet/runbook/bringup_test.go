@@ -2,7 +2,7 @@
 
 package runbook_test
 
-// This file follows docs/operations/setup.md on one machine, with the default configuration.
+// This file follows docs/guides/pilot.md on one machine, with the default configuration.
 
 import (
 	"fmt"
@@ -67,7 +67,7 @@ func (f *federation) setUp() {
 	f.t.Helper()
 	f.stopAtEnd()
 	f.enrollStaff()
-	f.run("", f.setupStep("Create the federation").blocks(1)[0])
+	f.run("", f.creationScript())
 	accounts := "core: " + coreFile + "\n"
 	if f.database.Connection() != "" {
 		accounts += "core_owner: core/owner.connection\n"
@@ -98,15 +98,15 @@ func (f *federation) setUp() {
 	f.addFamily(f.shanghai)
 }
 
-// setUpRegion runs steps 2 to 5 and the authority's part, and logs the staff in. The settings extend region.yaml.
+// setUpRegion runs the steps from the invitation to the reply, and logs the staff in. The settings extend region.yaml.
 func (f *federation) setUpRegion(r *region, settings string) {
 	f.t.Helper()
 	first, localize := r.nodes[0], strings.NewReplacer("110000", r.code, "北京市", r.name).Replace
-	authority, create := f.setupStep("Add a region").blocks(2), f.setupStep("2. The engineer creates the region")
-	invitation := find(f.t, fingerprintOf, f.run("", localize(authority[0])))
+	admission := f.admissionScript()
+	invitation := find(f.t, fingerprintOf, f.run("", localize(f.example("office invite"))))
 	f.run("", localize("mkdir -p backup/110000 110000; cd 110000; gateway platforms request hospital")+
 		"; gateway platforms request app")
-	text := fill(f.t, create.blocks(2)[0], "bj1=bj1.example, bj2=bj2.example, bj3=bj3.example", listNodes(r.nodes),
+	text := fill(f.t, f.example("invitation:"), "bj1=bj1.example, bj2=bj2.example, bj3=bj3.example", listNodes(r.nodes),
 		", zhou.card", "", // The procedures must also work with two officers. A country has all three.
 		"prompt", "safe.phrase", "/media/usb/", "", "/backup", "backup",
 		"hospital.request", "110000/hospital/hospital.request", "app.request", "110000/app/app.request")
@@ -119,14 +119,14 @@ func (f *federation) setUpRegion(r *region, settings string) {
 	f.write("safe.phrase", safePassphrase)
 	f.write("region.yaml", localize(text)+settings+fmt.Sprintln("port:", first.port()))
 
-	printed := f.run("", create.command("region create")+" --dir "+first.folder)
+	printed := f.run("", strings.TrimSpace(f.example("region create"))+" --dir "+first.folder)
 	f.joinAndApprove(r.nodes, printed, invitation)
-	admit, _, _ := strings.Cut(authority[1], "gateway office publish")
+	admit, _, _ := strings.Cut(admission, "gateway office publish")
 	f.run("", fill(f.t, admit, "110000.request",
 		filepath.Join(first.folder, r.code)+".request --fingerprint "+find(f.t, `\.request`+fingerprintOf, printed)),
 		"2 of 2 signatures")
-	f.retry("", strings.TrimPrefix(authority[1], admit), `version \d+ is published`)
-	f.retry(first.folder, fill(f.t, f.setupStep("5. The engineer installs the reply").blocks(1)[0],
+	f.retry("", strings.TrimPrefix(admission, admit), `version \d+ is published`)
+	f.retry(first.folder, fill(f.t, f.example("region install"),
 		"110000", f.path("office", r.code)), "The region is ready")
 	f.run(first.folder, "for p in hospital app; do cp ca.crt platforms/$p.crt ../$p; done; cat ca.crt >> "+
 		f.path(trustedCAs))
@@ -146,7 +146,7 @@ func listNodes(nodes []node) string {
 // join uses a node's token from a command's output, starts the node, and returns its fingerprint.
 func (f *federation) join(n node, printed string) string {
 	f.t.Helper()
-	out := f.run("", fill(f.t, f.setupStep("3. The other nodes join").command("region join"),
+	out := f.run("", fill(f.t, readExamples(f.t, "pilot").command("region join"),
 		"TOKEN", find(f.t, `region join (\S+/`+n.id+`/\S+)`, printed))+" --dir "+n.folder)
 	f.startNodes(n)
 	return find(f.t, fingerprintOf, out)
@@ -163,7 +163,7 @@ func (f *federation) joinAndApprove(nodes []node, printed string, fingerprints .
 		fingerprints = append(fingerprints, f.join(n, printed))
 	}
 	for _, who := range []string{"chen", "lin"} {
-		f.run(filepath.Join("staff", who), ownProfile+f.setupStep("4. The officers approve").command("approve")+
+		f.run(filepath.Join("staff", who), ownProfile+readExamples(f.t, "pilot").command("region approve")+
 			" --admin "+nodes[0].admin+" --fingerprint "+strings.Join(fingerprints, ","))
 	}
 }

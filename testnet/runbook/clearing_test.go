@@ -175,17 +175,16 @@ func TestMonthOnTheTestnet(t *testing.T) {
 	paid := c.payBill(c.pairs[2], "4000.00")
 	c.advance("--days 3")
 
-	c.page(clearingPage, "Monthly procedure").blocks(1)
 	c.payList("350100", c.beijing.code)
 	c.payList(c.beijing.code, "310000")
 	for _, r := range c.session.Regions {
-		c.run("", c.in(r.Code, "gateway clearing run"))
+		c.run("", c.in(r.Code, c.page(clearingPage, "Payment lists and transfers").command("clearing run")))
 	}
 	for _, r := range c.session.Regions {
 		c.wantSettled(r.Code)
 	}
 	c.run("", c.in("310000", "gateway payment show "+paid.PaymentID+" --reason drill"), `GJ\d{18}`, "TN000002")
-	c.run("", c.in("310000", c.page(clearingPage, "The statement").blocks(1)[0])+"cat movements.csv", paid.PaymentID)
+	c.run("", c.in("310000", c.page(clearingPage, "The clearing report").blocks(1)[0])+"cat movements.csv", paid.PaymentID)
 	c.run("", c.in("310000", fill(t, c.page(clearingPage, "Split a month's claim by institution").blocks(1)[0],
 		"2026-11", c.first.Format("2006-01"))), `gross receivable [4-9]\d{3}\.`)
 	c.reverseAndConfirm()
@@ -206,7 +205,7 @@ func TestMonthOnTheTestnet(t *testing.T) {
 // payList has a region pay its list through the testnet's bank. Both sides then match their statements.
 func (c *calendar) payList(payer, payee string) {
 	c.t.Helper()
-	steps := c.page(clearingPage, "Monthly procedure")
+	steps := readExamples(c.t, "clearing")
 	c.run("", c.in(payer, steps.command("clearing show")), "Next step: Run gateway clearing instruct")
 	c.run("", c.in(payer, steps.command("clearing instruct"))+"\nrm payments.xlsx", "transfers 1,")
 	c.advance("--days 1")
@@ -296,7 +295,7 @@ func (f *federation) renewCenter() {
 
 // matchUnderDualControl (R-39) keeps a row that a match has skipped, and then calls it other business.
 func (f *federation) matchUnderDualControl() {
-	steps, work := f.page(clearingPage, "Monthly procedure"), f.page(clearingPage, "Bank entries that need work")
+	steps, work := readExamples(f.t, "clearing"), f.page(clearingPage, "Bank entries that need work")
 	f.write("bank-statement.csv", "记账日期,交易流水号,支出,收入,对方账号,附言\n"+f.today()+",S1,,12.00,9999000000310000,往来款\n")
 	f.awaitOutput(operator, steps.command("clearing match"), "nothing new")
 	f.withApproval(f.beijing, operator, secondOperator, fill(f.t, work.command("--keep"), "12", "2"),

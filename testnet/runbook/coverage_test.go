@@ -18,12 +18,9 @@ var coveredElsewhere = map[string]string{
 	"install.md": ".ci/packages",
 	"alarms.md":  ".ci/monitoring, which sets up Prometheus and Grafana",
 
-	"upgrade.md, Upgrading from 0.4.0":            "TestUpgradeProcedures, and the setup's own use of --remember",
-	"upgrade.md, Hosted regions with a shared CA": "TestProvince of package host",
+	"earlier-releases.md, Upgrading from 0.4.0":            "TestUpgradeProcedures, and the setup's own use of --remember",
+	"earlier-releases.md, Hosted regions with a shared CA": "TestProvince of package host",
 
-	"clearing.md, Deadlines":       "TestClearingCommands, and the tests of the alarms in packages center and rounds",
-	"clearing.md, Disputes":        "TestDishonestCenterIsCaught and TestWrongSettlementIsReplaced, which forge a center",
-	"clearing.md, Correct a day":   "TestSecondVersionNeedsApproval",
 	"clearing.md, Irregular items": "TestClearingRunbook",
 
 	"directory.md, Invite and admit a region": "TestInvitationsAreChecked and TestAdmissionCreatesKafkaLogin",

@@ -27,7 +27,7 @@ func TestMemberProcedures(t *testing.T) {
 		{"national convention", (*federation).acceptNationalApp},
 		{"front", (*federation).changeOverToFront},
 		{"external CA", (*federation).addRegionByFiles},
-		{"monthly renewal", (*federation).renewDirectory},
+		{"renewal of the directory", (*federation).renewDirectory},
 		{"root holder", (*federation).replaceRootHolder},
 	})
 }
@@ -41,7 +41,7 @@ func (f *federation) inRegions(script string) {
 }
 
 func (f *federation) goBackToPairTopics() {
-	blocks := f.page("upgrade.md", "Go back to pair topics").blocks(2)
+	blocks := f.page("earlier-releases.md", "Go back to pair topics").blocks(2)
 	f.inRegions(blocks[0])
 	f.run("", blocks[1])
 	f.awaitVersion()
@@ -50,7 +50,7 @@ func (f *federation) goBackToPairTopics() {
 
 // changeOverToInboxes needs goBackToPairTopics. It does not wait a day before step 5, which the command only warns of.
 func (f *federation) changeOverToInboxes() {
-	steps := f.page("upgrade.md", "Change over to inboxes").blocks(6)
+	steps := f.page("earlier-releases.md", "Change over to inboxes").blocks(6)
 	f.run("", fill(f.t, steps[0], "URL", f.beijing.nodes[0].admin), "gongji_effects_version 1")
 	f.inRegions(steps[1])
 	f.run("", fill(f.t, steps[2], "110000 310000", "310000"), "protocol changes from 1 to 5")
@@ -98,8 +98,8 @@ func (f *federation) addRegionByFiles() {
 }
 
 func (f *federation) renewDirectory() {
-	blocks := f.page("directory.md", "Renew every month").blocks(2)
-	f.run("", blocks[0]+blocks[1], `reports read: \d+`, `version \d+ is published`, "ok +directory")
+	blocks := f.page("directory.md", "Renew the directory").blocks(2)
+	f.run("", blocks[1]+blocks[0], `reports read: \d+`, `version \d+ is published`, "ok +directory")
 	f.awaitVersion()
 }
 
@@ -146,14 +146,14 @@ func (f *federation) closeAndReopenPair() {
 // leaveAndRejoinInboxes (R-35) moves Fuzhou to pair topics, pays through them, and changes back to inboxes.
 func (f *federation) leaveAndRejoinInboxes() {
 	f.t.Helper()
-	back := f.page("upgrade.md", "Go back to pair topics").blocks(2)
+	back := f.page("earlier-releases.md", "Go back to pair topics").blocks(2)
 	for _, r := range f.regions {
 		f.run("", fill(f.t, back[0], "310000", f.fuzhou.code, "gateway.yaml", r.nodes[0].folder+"/gateway.yaml"))
 	}
 	f.run("", fill(f.t, back[1], "310000", f.fuzhou.code), `pair entries: 2`)
 	f.awaitVersion()
 	f.verify("returning to pair topics")
-	steps := f.page("upgrade.md", "Change over to inboxes").blocks(6)
+	steps := f.page("earlier-releases.md", "Change over to inboxes").blocks(6)
 	f.run("", fill(f.t, steps[2], "110000 310000", f.fuzhou.code), `protocol changes from 1 to 5`)
 	f.awaitVersion()
 	f.run("", steps[4], `no longer need an entry \(2\)`)
@@ -162,7 +162,7 @@ func (f *federation) leaveAndRejoinInboxes() {
 
 // isolatePair (R-35) restarts the nodes of Beijing and Shanghai with pair topics between them.
 func (f *federation) isolatePair() {
-	page := f.page("upgrade.md", "Keep pair topics for isolation")
+	page := f.page("../kafka.md", "Keep pair topics for isolation")
 	for r, peer := range map[*region]*region{f.beijing: f.shanghai, f.shanghai: f.beijing} {
 		f.addSettings(fill(f.t, page.blocks(1)[0], "310000", peer.code), r.nodes...)
 		f.run(r.nodes[0].folder, page.command("kafka needs")+" --config gateway.yaml $make")

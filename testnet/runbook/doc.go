@@ -3,6 +3,9 @@
 // that every procedure has a test need the build tag "integration". Those that run the programs of release 0.3.0 also
 // need "oldreleases".
 //
-// A new procedure joins a list of runProcedures, whose federation is set up as docs/operations/setup.md says. Only
+// TestGuidesInEnglish and TestGuidesInChinese also compare the output in docs/guides with the real one. With -rewrite,
+// they write that output and the console's pictures into the guides.
+//
+// A new procedure joins a list of runProcedures, whose federation is set up as docs/guides/pilot.md says. Only
 // the three tests in oldSetupTests may use the setup of release 0.3.0. With -v, each test logs its time and CPU time.
 package runbook

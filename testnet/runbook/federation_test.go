@@ -157,7 +157,7 @@ func (f *federation) startKafka(codes ...string) {
 	must(f.t, err)
 	f.t.Cleanup(func() { must(f.t, broker.Kill()) })
 	f.kafka = broker
-	f.definitions = fill(f.t, readSection(f.t, setupPage, "Kafka with ACLs").blocks(1)[0],
+	f.definitions = fill(f.t, f.example("kafka="),
 		exampleBrokers, broker.Addr(), "--replicas 3", "--replicas 1")
 }
 
@@ -238,7 +238,7 @@ func (f *federation) enrollStaff() {
 		for _, who := range []string{"chen", "lin", operator, secondOperator, auditor} {
 			enroll := "gateway operators enroll --name " + who
 			if who == "chen" || who == "lin" {
-				enroll = fill(f.t, readSection(f.t, setupPage, "1. Everyone enrolls").command("enroll"), "chen", who)
+				enroll = fill(f.t, readExamples(f.t, "pilot").command("enroll"), "chen", who)
 			}
 			shared.write(filepath.Join(who, "wrap.txt"), keyPassphrase)
 			shared.write(filepath.Join(who, "word.txt"), "the login passphrase of "+who)

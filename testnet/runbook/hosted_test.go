@@ -74,7 +74,7 @@ func (c *country) describeHosted(r *province) {
 	r.prefix = r.code + ".gw" // The staff's profiles then name CODE.gw1.example.
 	c.enroll(r)
 	must(c.t, os.MkdirAll(c.path("backup", r.code), 0o700))
-	text := fill(c.t, r.localize(c.page("2. The engineer creates the region").blocks(2)[0]),
+	text := fill(c.t, r.localize(c.example("invitation:")),
 		"/media/usb", c.path("safe"), "/backup", c.path("backup"), "prompt", "safe.phrase")
 	first.write("safe.phrase", safePassphrase)
 	text = regexp.MustCompile(`(?m)^(nodes|sites|core_owner|rules|institutions):.*\n`).ReplaceAllString(text, "")
@@ -142,7 +142,7 @@ func (c *country) setUpHosted(r *province) {
 	out, _ := first.try(c.hostedLine(r, "gateway status"))
 	find(c.t, "0 of 2 approvals", out)
 	for _, who := range []string{"chen", "lin"} {
-		r.staff[who].run(c.page("4. The officers approve").blocks(1)[0], answers...)
+		r.staff[who].run(c.example("region approve"), answers...)
 	}
 	c.admit(r, folder, printed)
 	find(c.t, "The region is ready", first.run(c.hostedLine(r, "region install")))
@@ -190,7 +190,7 @@ func (c *country) restoreHosted(r *province, hosts []*machine) {
 	first.run("touch " + folder + "/stop")
 	c.awaitHosted(r, first, "stopped")
 	first.run("mv " + folder + " lost")
-	blocks := readSection(c.t, backupPage, "Restore").blocks(3)
+	blocks := c.listRestoreSteps()
 	printed := first.run(r.localize(fill(c.t, strings.TrimSpace(blocks[0]),
 		"bj7.example,bj8.example,bj9.example", "gw1=bj1.example,gw2=bj2.example",
 		"/backup", "../../backup")) + " --dir " + folder)

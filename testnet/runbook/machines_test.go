@@ -31,6 +31,7 @@ const (
 	isolatedEnv = "GONGJI_TEST_ISOLATED"
 	clockEnv    = "GONGJI_TEST_CLOCK" // the folder with the clock's file
 	testnetEnv  = "GONGJI_TEST_TESTNET"
+	personEnv   = "GONGJI_TEST_PERSON" // is set if somebody answers each question when it appears
 )
 
 // isolate repeats the test in a process with its own network and mounts, and reports whether this is that process.
@@ -43,7 +44,8 @@ func isolate(t *testing.T) bool {
 	libs, err := realkafka.Libs(t.Context())
 	must(t, err)
 	programs.Testnet(t)
-	inner := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=30m")
+	inner := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=30m",
+		fmt.Sprint("-rewrite=", *rewrite))
 	inner.Env = append(os.Environ(), isolatedEnv+"=1", realkafka.LibsEnv+"="+libs,
 		"GONGJI_PROGRAMS="+filepath.Dir(programs.Gateway(t)))
 	inner.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS}
@@ -63,6 +65,9 @@ func runAsGateway() {
 		Serve: func(_ context.Context, file string) error {
 			return syscall.Exec(os.Getenv(testnetEnv), []string{"testnet", "node", "--config", file}, os.Environ())
 		},
+	}
+	if os.Getenv(personEnv) != "" {
+		p.Terminal = command.TerminalInput()
 	}
 	if len(os.Args) > 1 && os.Args[1] == "--config" {
 		p.Stdout = os.Stderr // the test controls the node over standard output
@@ -275,8 +280,8 @@ func (n *network) callNodes(method string) (int, error) {
 	return count, errors.Join(errs...)
 }
 
-// advance moves the clock of all machines, and waits until both regions have done the work that became due.
-func (n *network) advance(by time.Duration) {
+// moveClock moves the clock of all machines.
+func (n *network) moveClock(by time.Duration) {
 	n.t.Helper()
 	n.ahead.Add(int64(by))
 	must(n.t, n.clock().Write(n.dir))
@@ -284,6 +289,12 @@ func (n *network) advance(by time.Duration) {
 		_, err := n.callNodes(method)
 		must(n.t, err)
 	}
+}
+
+// advance moves the clock, and waits until both regions have done the work that became due.
+func (n *network) advance(by time.Duration) {
+	n.t.Helper()
+	n.moveClock(by)
 	watch(n.t, "the work of "+n.today(), func() error {
 		leaders, err := n.callNodes("CatchUp")
 		if err == nil && leaders != 2 {

@@ -175,7 +175,7 @@ func (f *federation) practiceRestore() {
 	f.restoreWithTokens("backup/110000 "+f.page("backup.md", "Practice a restore").command("--practice"), n)
 	f.endPractice(n, paid)
 
-	restore := f.page("upgrade.md", "Restore each node").command("gateway restore")
+	restore := f.page("backup.md", "Restore each node").command("gateway restore")
 	f.run(n.folder, "rm -r data\n"+restore+" --practice --from "+f.path("manual"))
 	f.startNodes(n)
 	f.endPractice(n, paid)

@@ -176,7 +176,7 @@ func (f *federation) addNodeManually() {
 	n := f.prepareNode("bj4", 130)
 	f.setMembers(append(slices.Clone(f.beijing.nodes), n)...)
 	f.startNodes(n)
-	f.changeMembers(f.page("upgrade.md", "Add a node without a token").command("members add"), n)
+	f.changeMembers(f.page("nodes.md", "Add a node without a token").command("members add"), n)
 	f.changeMembers(f.page("nodes.md", "Remove a node").command("members remove"), n)
 	f.stopNodes(n)
 	f.setMembers(f.beijing.nodes...)
@@ -202,7 +202,7 @@ func (f *federation) restoreManually() {
 	f.backUp()
 	n := f.prepareNode("practice", 160)
 	f.setMembers(n)
-	f.run(n.folder, f.page("upgrade.md", "Restore each node").command("gateway restore")+" --practice")
+	f.run(n.folder, f.page("backup.md", "Restore each node").command("gateway restore")+" --practice")
 	f.startNodes(n)
 	f.endPractice(n, paid)
 
@@ -215,7 +215,7 @@ func (f *federation) restoreManually() {
 }
 
 func (f *federation) optIn() {
-	page := f.page("upgrade.md", "Switch the upkeep on")
+	page := f.page("earlier-releases.md", "Switch the upkeep on")
 	for _, who := range []string{"chen", "lin"} {
 		f.run(filepath.Join("staff", who), page.command("operators enroll")+" "+page.command("--officer")+" --name "+who+
 			" --key key --key-passphrase-file wrap.txt --passphrase-file word.txt --out ../../"+who+".card")

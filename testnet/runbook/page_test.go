@@ -123,6 +123,25 @@ func readSection(t *testing.T, page, heading string) section {
 	return section{t, page + ", " + heading, text.String()}
 }
 
+// readExamples returns a guide as one section, without the output that it shows.
+func readExamples(t *testing.T, name string) section {
+	t.Helper()
+	text := readFile(t, filepath.Join("..", "..", "docs", "guides", name+".md"))
+	return section{t, name, regexp.MustCompile("(?s)```text\n.*?```").ReplaceAllString(text, "")}
+}
+
+// block returns the first code block that contains the words.
+func (s section) block(words string) string {
+	s.t.Helper()
+	for _, m := range fencedBlock.FindAllStringSubmatch(s.text, -1) {
+		if strings.Contains(m[1], words) {
+			return m[1]
+		}
+	}
+	s.t.Fatalf("%s has no code block with %q", s.name, words)
+	return ""
+}
+
 // blocks returns the section's code blocks. Their number is checked, so that a step cannot be added without its test.
 func (s section) blocks(want int) []string {
 	s.t.Helper()

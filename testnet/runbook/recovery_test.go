@@ -94,7 +94,7 @@ func (f *federation) loseSinceBackup() {
 // restoreWithTokens runs steps 1 to 5 of a restore. The nodes' folders must not exist.
 func (f *federation) restoreWithTokens(from string, nodes ...node) {
 	f.t.Helper()
-	restore := fill(f.t, f.page("backup.md", "Restore").command("region restore"),
+	restore := fill(f.t, readExamples(f.t, "restore").command("region restore"),
 		"/backup/110000", from, "bj7.example,bj8.example,bj9.example", listNodes(nodes))
 	f.joinAndApprove(nodes, f.run("", fmt.Sprint(restore, " --dir ", nodes[0].folder, " --port ", nodes[0].port())))
 }
@@ -118,14 +118,14 @@ func (f *federation) finishRecovery() {
 func (f *federation) restoreBeijing() {
 	f.t.Helper()
 	f.run("110000", "cp -a bj1/phrase bj1/keys.backup bj3")
-	f.run("110000/bj3", f.page("upgrade.md", "Restore each node").command("keys restore"))
+	f.run("110000/bj3", f.page("backup.md", "Restore each node").command("keys restore"))
 	f.startBeijing()
 	for _, n := range f.beijing.nodes {
 		f.awaitText(n, "/readyz", "gateway restore")
 	}
 	f.killRegion(f.beijing)
 	for _, n := range f.beijing.nodes {
-		f.run(n.folder, f.page("upgrade.md", "Restore each node").command("gateway restore"))
+		f.run(n.folder, f.page("backup.md", "Restore each node").command("gateway restore"))
 	}
 	f.startBeijing()
 	f.logIn(f.beijing, operator, secondOperator, auditor)
@@ -142,7 +142,7 @@ func (f *federation) recoverBeijing(legs ...client.Leg) {
 	f.withApproval(f.beijing, operator, secondOperator, blocks[3], blocks[4])
 	f.renewCenter()
 	f.run("", f.as(operator, f.beijing.nodes[0], steps.command("gateway clearing run")))
-	attribute := readSection(f.t, "operations/recovery.md", "Alarms").command("gateway recovery attribute")
+	attribute := readSection(f.t, "reference/alarms.md", "Recovery after a restore").command("recovery attribute HOLD")
 	var pairs []string
 	for _, l := range legs {
 		pairs = append(pairs, l.HoldID, l.GrantID)

@@ -65,7 +65,7 @@ func TestUpgradeOfAnOldRegion(t *testing.T) {
 
 	f.page("upgrade.md", "Upgrade and roll back").blocks(0)
 	for _, n := range all {
-		f.run(n.folder, f.page("upgrade.md", "Upgrading from 0.3.0").command("gateway check"))
+		f.run(n.folder, f.page("earlier-releases.md", "Upgrading from 0.3.0").command("gateway check"))
 	}
 	for _, n := range all {
 		restart(programs.Testnet(t), n)

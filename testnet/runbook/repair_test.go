@@ -135,7 +135,7 @@ func newSocketFolder(t *testing.T) string {
 // repairCore judges the repair by the payer's balance, against what Shanghai's hospital was told.
 func (f *federation) repairCore(l loss) {
 	f.t.Helper()
-	bj, sh, page := f.beijing, f.shanghai, f.page("recovery.md", "Repair a core system")
+	bj, sh, page := f.beijing, f.shanghai, readExamples(f.t, "restore")
 	before := l.readBalance()
 	confirmed := f.pay(sh, f.bill(sh, bj.child, "400.00", "manual"), "held")
 	canceled := f.pay(sh, f.bill(sh, bj.child, "40.00", "manual"), "held")
@@ -151,7 +151,7 @@ func (f *federation) repairCore(l loss) {
 	f.do(operator, "gateway payment show "+confirmed.PaymentID+" --reason test --lang en", `wrong\s+by\s+280.00`)
 	out, _ := f.try("", f.as(operator, bj.nodes[1], fill(f.t, page.command("core repair"), "2027-01-04 19:25:00", since)))
 	act, digest := find(f.t, `acts approve (\S+)`, out), find(f.t, `--digest (\w+)`, out)
-	f.do(secondOperator, fill(f.t, page.command("acts show"), "ACT", act)+" --lang en",
+	f.do(secondOperator, find(f.t, `gateway acts show \S+`, out)+" --lang en",
 		`Releases to repeat: count 1, sum ¥40.00`, `by payment: count 1, sum ¥20.00`, `not a\s+test\s+copy`)
 	f.do(secondOperator, fill(f.t, page.command("acts approve"), "ACT", act, "DIGEST", digest))
 	f.awaitOutput(operator, page.command("gateway status"), `ok +core`)

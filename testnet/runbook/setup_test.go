@@ -2,7 +2,7 @@
 
 package runbook_test
 
-// This file follows docs/operations/setup.md, with each person and each node on a machine of its own.
+// This file sets regions up with the commands of docs/guides/pilot.md, with each person and each node on a machine of its own.
 
 import (
 	"encoding/json"
@@ -32,7 +32,7 @@ const (
 	fingerprintOf   = `: fingerprint\D* ([0-9a-f-]{35})`
 )
 
-// country is the federation that the setup page creates.
+// country is the federation that the pilot's path creates.
 type country struct {
 	*network
 
@@ -40,6 +40,8 @@ type country struct {
 	signers []string // two current holders of root keys
 	bj, sh  *province
 	visits  int
+
+	renewals int // of the directory
 }
 
 // province is a region of that federation.
@@ -55,7 +57,23 @@ type province struct {
 	paid               int // from the payer's account, in fen
 }
 
-func (c *country) page(heading string) section { return readSection(c.t, setupPage, heading) }
+// example returns the first code block of the pilot's path that contains the words.
+func (s *shell) example(words string) string { return readExamples(s.t, "pilot").block(words) }
+
+// creationScript returns the commands of all three key holders, and those with which the authority begins.
+func (s *shell) creationScript() string {
+	var script strings.Builder
+	for _, who := range []string{"wang", "li", "zhao"} {
+		script.WriteString(fill(s.t, s.example("office key"), "wang", who))
+	}
+	return script.String() + s.example("office init") + s.example("office needs")
+}
+
+// admissionScript returns the commands of the authority and of both signers.
+func (s *shell) admissionScript() string {
+	sign := s.example("office sign")
+	return s.example("office admit") + sign + fill(s.t, sign, "wang", "li") + s.example("office publish")
+}
 
 func newCountry(t *testing.T) *country {
 	t.Helper()
@@ -95,7 +113,7 @@ func newEmptyCountry(t *testing.T) *country {
 }
 
 func (c *country) createFederation() {
-	for line := range strings.Lines(c.page("Create the federation").blocks(1)[0]) {
+	for line := range strings.Lines(c.creationScript()) {
 		c.office.run(line, keyPassphrase, keyPassphrase)
 	}
 	for _, who := range []string{"wang", "li", "authority"} {
@@ -117,7 +135,7 @@ func (c *country) startKafka() {
 	})
 	must(c.t, err)
 	c.t.Cleanup(func() { must(c.t, broker.Kill()) })
-	c.definitions = fill(c.t, c.page("Kafka with ACLs").blocks(1)[0],
+	c.definitions = fill(c.t, c.example("kafka="),
 		exampleBrokers, "kafka-1.example"+strings.TrimPrefix(broker.Addr(), "127.0.0.1"), "--replicas 3", "--replicas 1")
 }
 
@@ -179,7 +197,7 @@ func (c *country) enroll(r *province) {
 	for _, who := range []string{"chen", "lin", "zhou", operator, secondOperator, auditor} {
 		m := c.newComputer(r.prefix + "-" + who)
 		r.staff[who] = m
-		line := fill(c.t, c.page("1. Everyone enrolls").blocks(1)[0], "chen", who)
+		line := fill(c.t, c.example("operators enroll"), "chen", who)
 		switch who {
 		case operator:
 			line = fill(c.t, line, " --officer", "")
@@ -222,16 +240,16 @@ func (c *country) agree() string {
 
 // invite returns the fingerprint of the region's invitation.
 func (c *country) invite(r *province) string {
-	out := c.office.run(r.localize(c.page("Add a region").blocks(2)[0]), c.agree())
+	out := c.office.run(r.localize(c.example("office invite")), c.agree())
 	r.nodes[0].receive(c.office, r.code+".invite")
 	return find(c.t, fingerprintOf, out)
 }
 
 // admit has the authority reply to the request. folder is the prefix of the node's files on the first machine.
 func (c *country) admit(r *province, folder, printed string) {
-	first, authority := r.nodes[0], readSection(c.t, "operations/setup.md", "Add a region").blocks(2)
+	first := r.nodes[0]
 	c.office.receive(first, folder+r.code+".request")
-	admit, rest, _ := strings.Cut(r.localize(authority[1]), "\n")
+	admit, rest, _ := strings.Cut(r.localize(c.admissionScript()), "\n")
 	c.office.run(admit, find(c.t, `\.request`+fingerprintOf, printed), c.agree())
 	for line := range strings.Lines(rest) {
 		if strings.Contains(line, "office publish") { // A broker that has just started may not respond in time.
@@ -272,22 +290,22 @@ func (c *country) setUp(r *province, connect func(*province)) {
 	first.write("institutions.csv", institutions.blocks(1)[0])
 	c.step(r, first, institutions.command("--dry-run"))
 	must(c.t, os.MkdirAll(c.path("backup", r.code), 0o700))
-	create := c.page("2. The engineer creates the region").blocks(2)
+	create := []string{c.example("invitation:"), c.example("region create")}
 	if r.core.Connection() == "" { // An HTTP core system has no tables of the gateway.
 		create[0] = fill(c.t, create[0], "core_owner: owner.connection   # only with SQL\n", "")
 	}
 	first.write("region.yaml", fill(c.t, r.localize(create[0]), "/media/usb", c.path("safe"), "/backup", c.path("backup")))
 	printed := c.step(r, first, strings.TrimSpace(create[1])+first.keyFlags, safePassphrase, safePassphrase)
 	find(c.t, "lacks the institution H"+r.code, printed) // Only the sample rules list it.
-	fingerprints := c.joinNodes(r, printed, c.page("3. The other nodes join").blocks(1)[0])
+	fingerprints := c.joinNodes(r, printed, c.example("region join"))
 	for _, who := range []string{"chen", "lin"} {
-		c.step(r, r.staff[who], c.page("4. The officers approve").blocks(1)[0],
+		c.step(r, r.staff[who], c.example("region approve"),
 			append(append([]string{invitation}, fingerprints...), c.agree())...)
 	}
 	c.admit(r, "", printed)
-	find(c.t, "The region is ready", c.step(r, first, c.page("5. The engineer installs the reply").blocks(1)[0]))
+	find(c.t, "The region is ready", c.step(r, first, c.example("region install")))
 	c.handOutCertificates(r, "")
-	status := c.page("6. The engineer checks the region").blocks(1)[0]
+	status := c.example("gateway status")
 	r.commands++
 	await(c.t, "a healthy region", func() error { // The first backup and the first heartbeats take a moment.
 		out, err := first.try(status)
@@ -308,13 +326,14 @@ func (c *country) setUp(r *province, connect func(*province)) {
 func (c *country) payFirst(at, home *province) string {
 	stored := c.newBill(at, home, "0.01")
 	at.hospital.write("payment.json", stored)
-	out := c.step(at, at.hospital, c.page("7. A platform pays").blocks(1)[0])
+	settle, _, _ := strings.Cut(c.example("payments/settle"), " |")
+	out := c.step(at, at.hospital, fill(c.t, settle, "sh1", "bj1"))
 	id := find(c.t, `"result":"paid".*?"payment_id":"([^"]+)"`, out)
 	coreChecks := strings.Count(readSection(c.t, "connect.md", "Check your own system").text, "`gateway ")
-	deployment := readSection(c.t, "pilot.md", "The recommended deployment").text
+	deployment := readSection(c.t, setupPage, "Details of the steps").text
 	claimed := find(c.t, `types at most (\d+) .gateway. commands`, deployment)
 	if typed := fmt.Sprint(at.commands + coreChecks); typed != claimed {
-		c.t.Errorf("%s has needed %s commands, but the pilot's path says %s", at.code, typed, claimed)
+		c.t.Errorf("%s has needed %s commands, but the manual says %s", at.code, typed, claimed)
 	}
 	var bill client.PaymentRequest
 	must(c.t, json.Unmarshal([]byte(stored), &bill))

@@ -68,7 +68,7 @@ func (f *federation) loseAndRestore(flags string) {
 	f.killRegion(f.beijing)
 	for _, n := range f.beijing.nodes {
 		f.run(n.folder, "mv data lost-"+f.newRequestID()+"\n"+
-			f.page("upgrade.md", "Restore each node").command("gateway restore")+flags)
+			f.page("backup.md", "Restore each node").command("gateway restore")+flags)
 	}
 	f.startNodes(f.beijing.nodes...)
 	f.logIn(f.beijing, operator, secondOperator, auditor, "chen", "lin")

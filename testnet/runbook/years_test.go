@@ -26,7 +26,7 @@ const day = 24 * time.Hour
 
 // TestThreeYears sets two regions up as the manual says, on Apache Kafka with ACLs, an HTTP
 // core system and MariaDB, with each node in its own network namespace. They then run for three years with the default
-// settings. The only routine commands are the authority's monthly renewal. A root holder and a node are replaced, and
+// settings. The authority renews only when its status asks for it. A root holder and a node are replaced, and
 // the region with the HTTP core system is lost and restored. Finally the authority stops, and the regions must warn in
 // time.
 func TestThreeYears(t *testing.T) {
@@ -61,7 +61,9 @@ func TestThreeYears(t *testing.T) {
 		case 20:
 			c.replaceNode(c.sh)
 		}
-		c.renew()
+	}
+	if c.renewals > 18 {
+		t.Errorf("the status has asked for %d renewals in three years", c.renewals)
 	}
 	c.checkNoWarnings()
 	for name, now := range c.readCredentials() {
@@ -179,14 +181,26 @@ func (c *country) passMonth() {
 			_, err := r.app.Commitment(c.t.Context())
 			must(c.t, err)
 		}
+		c.renewIfAsked()
 	}
 }
 
-// renew runs the authority's monthly commands.
-func (c *country) renew() {
+// renewIfAsked runs the authority's status, and the renewal if the status asks for it.
+func (c *country) renewIfAsked() {
 	c.t.Helper()
-	block := readSection(c.t, "operations/directory.md", "Renew every month").blocks(2)[0]
-	c.runInOffice(fill(c.t, block, "wang li", strings.Join(c.signers, " ")))
+	blocks := readSection(c.t, "operations/directory.md", "Renew the directory").blocks(2)
+	var isAsked bool
+	await(c.t, "the authority's status", func() error { // A busy broker may not respond in time.
+		out, err := c.office.try(blocks[0])
+		if isAsked = err != nil && strings.Contains(out, "Run gateway office renew"); isAsked {
+			return nil
+		}
+		return err
+	})
+	if isAsked {
+		c.renewals++
+		c.runInOffice(fill(c.t, blocks[1], "wang li", strings.Join(c.signers, " ")))
+	}
 }
 
 func (c *country) publish(signers ...string) {
@@ -330,6 +344,12 @@ func (c *country) restoreRegion(r *province, newServer func(name string) *machin
 	c.finishRecovery(r)
 }
 
+// listRestoreSteps returns the commands of the first node, of the other nodes and of the officers.
+func (c *country) listRestoreSteps() []string {
+	guide := readExamples(c.t, "restore")
+	return []string{guide.block("region restore"), guide.block("region join"), guide.block("region approve")}
+}
+
 func (c *country) restoreNodes(r *province, newServer func(name string) *machine, flags string) {
 	c.payBothWays()
 	for i, n := range r.nodes {
@@ -338,7 +358,7 @@ func (c *country) restoreNodes(r *province, newServer func(name string) *machine
 		r.nodes[i] = newServer(fmt.Sprint(r.prefix, 7+i))
 	}
 	r.commands = 0
-	blocks := readSection(c.t, backupPage, "Restore").blocks(3)
+	blocks := c.listRestoreSteps()
 	printed := c.step(r, r.nodes[0], fill(c.t, blocks[0], "/backup", c.path("backup"),
 		"\n", r.nodes[0].keyFlags+" "+flags))
 	fingerprints := c.joinNodes(r, printed, blocks[1])

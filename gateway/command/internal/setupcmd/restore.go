@@ -266,8 +266,8 @@ func (s *setupRun) sourceStore() nodecmd.BackupStore {
 }
 
 var errNeedsManualRestore = cli.RefuseWith("this backup has no keys or no online CA, because the region uses a key "+
-	"module without a device or an outside CA: restore each node with gateway restore (docs/operations/upgrade.md)",
-	"该统筹区使用不带密码设备的密钥模块或外部 CA，备份中没有密钥或在线 CA：请用 gateway restore 逐个恢复节点（docs/operations/upgrade.md）")
+	"module without a device or an outside CA: restore each node with gateway restore (docs/operations/backup.md)",
+	"该统筹区使用不带密码设备的密钥模块或外部 CA，备份中没有密钥或在线 CA：请用 gateway restore 逐个恢复节点（docs/operations/backup.md）")
 
 // fetchDirectory replaces the kit's directory with the newest one, which may revoke the key that signed the backup.
 func (s *setupRun) fetchDirectory(ctx context.Context, c config.Config, out *setup.Prepared) error {

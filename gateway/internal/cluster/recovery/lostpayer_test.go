@@ -300,7 +300,7 @@ func TestOpenHoldOfALostWalletIsCaptured(t *testing.T) {
 	}, restoretest.InBook, restoretest.InPlainCore, restoretest.InCoreWithNotes)
 }
 
-// TestRefundOfAPostedDebtRaisesAnAlarm: operators follow step 3 of "Holds of a lost grant". The
+// TestRefundOfAPostedDebtRaisesAnAlarm: operators follow step 3 of the notes on hold_unattributed. The
 // hospital then refunds the payment.
 func TestRefundOfAPostedDebtRaisesAnAlarm(t *testing.T) {
 	withLostAccounts(t, func(w *restoretest.LostRegion, _ string) {

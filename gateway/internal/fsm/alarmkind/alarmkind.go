@@ -6,7 +6,8 @@
 //	go generate ./gateway/internal/fsm/alarmkind
 //
 // This updates the console and the manual, and writes the alarm's constant, such as ledger.AlarmRoundStalled for
-// round_stalled. Then raise the alarm with that constant.
+// round_stalled. Then raise the alarm with that constant. Its rare cases, which only the manual shows, go into
+// testdata/notes.md and testdata/notes.zh-CN.md.
 //
 // A new money alarm needs a new effects version. Apply stores money alarms, so all nodes must raise them for the same
 // entries. Raise it only when that version is in force (docs/adr/0009-record-codec.md). The same is true of a leader
@@ -33,7 +34,6 @@ type Kind struct {
 	// Cause says what has happened, and Action says what operators do next. For a money alarm they are plain text,
 	// because the admin API returns them.
 	Cause, Action bilingual.Text
-	Notes         bilingual.Text // optional Markdown that only the manual shows
 }
 
 // Group is a section of the manual.
@@ -54,9 +54,6 @@ var Groups = []Group{
 	{Title: say("Refunds", "退费"), Kinds: refundKinds},
 	{
 		Title: say("Recovery after a restore", "还原后的恢复处理"), Kinds: recoveryKinds,
-		Intro: say(
-			"The [recovery guide](recovery.md#alarms) has the details of the alarms that a recovery raises.",
-			"恢复处理所产生告警的详细说明见[恢复处理的告警](recovery.zh-CN.md#告警)。"),
 	},
 	{
 		Title: say("Reconciliation and clearing", "对账和清算"), Kinds: clearingKinds,

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"go/format"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -30,10 +31,36 @@ func TestRowsAreComplete(t *testing.T) {
 				t.Errorf("%s needs its %s in English and in Chinese", k.Name, field)
 			}
 		}
-		if (k.Notes.EN == "") != (k.Notes.ZH == "") {
-			t.Errorf("%s has its Notes in only one language", k.Name)
+	}
+	for name, n := range readNotes(t) {
+		if !seen[name] || n.EN == "" || n.ZH == "" {
+			t.Errorf("the notes of %q must belong to an alarm, and exist in both languages", name)
 		}
 	}
+}
+
+// readNotes returns the sections of both files by their headings. They are indented for an item of the manual's list.
+func readNotes(t *testing.T) map[string]bilingual.Text {
+	t.Helper()
+	notes := map[string]bilingual.Text{}
+	for _, file := range []string{"testdata/notes.md", "testdata/notes.zh-CN.md"} {
+		page, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, section := range strings.Split(string(page), "\n## ")[1:] {
+			name, text, _ := strings.Cut(section, "\n")
+			text = regexp.MustCompile(`\n(.)`).ReplaceAllString(strings.TrimSpace(text), "\n    $1")
+			n := notes[name]
+			if strings.Contains(file, "zh-CN") {
+				n.ZH = text
+			} else {
+				n.EN = text
+			}
+			notes[name] = n
+		}
+	}
+	return notes
 }
 
 // TestReleasedKindsKeepTheirEffects (R-36): Money decides what Apply stores, so it must not change for a released kind.
@@ -63,8 +90,8 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 		labels.Add(k.Name, k.Label)
 	}
 	g.CheckLabels(t, "alarms_gen.js", labels)
-	g.CheckBlock(t, "docs/reference/alarms.md", "money alarms", describeGroups("###", true))
-	g.CheckBlock(t, "docs/reference/alarms.md", "other alarms", describeGroups("###", false))
+	g.CheckBlock(t, "docs/reference/alarms.md", "money alarms", describeGroups(readNotes(t), true))
+	g.CheckBlock(t, "docs/reference/alarms.md", "other alarms", describeGroups(readNotes(t), false))
 }
 
 func declareConstants() string {
@@ -84,20 +111,20 @@ func declareConstants() string {
 	return b.String() + ")\n"
 }
 
-// describeGroups lists either the money alarms or the others, under headings of one level.
-func describeGroups(heading string, money bool) bilingual.Text {
+// describeGroups lists either the money alarms or the others.
+func describeGroups(notes map[string]bilingual.Text, money bool) bilingual.Text {
 	var parts []bilingual.Text
 	for _, g := range alarmkind.Groups {
 		kinds := slices.DeleteFunc(slices.Clone(g.Kinds), func(k alarmkind.Kind) bool { return k.Money != money })
 		if len(kinds) == 0 {
 			continue
 		}
-		parts = append(parts, bilingual.Format("\n%s %s\n\n", "\n%s %s\n\n", heading, g.Title))
+		parts = append(parts, bilingual.Format("\n### %s\n\n", "\n### %s\n\n", g.Title))
 		if g.Intro.EN != "" {
 			parts = append(parts, bilingual.Format("%s\n\n", "%s\n\n", g.Intro))
 		}
 		for _, k := range kinds {
-			parts = append(parts, describeKind(k))
+			parts = append(parts, describeKind(k, notes[k.Name]))
 		}
 	}
 	return gentest.MoveLinks(bilingual.Concat(parts...))
@@ -120,7 +147,7 @@ func formatPlain(text bilingual.Text) bilingual.Text {
 	}
 }
 
-func describeKind(k alarmkind.Kind) bilingual.Text {
+func describeKind(k alarmkind.Kind, notes bilingual.Text) bilingual.Text {
 	title := bilingual.Format("- **`%s`** (%s)\n", "- **`%s`**（%s）\n", k.Name, k.Label)
 	if k.Label.EN == strings.ReplaceAll(k.Name, "_", " ") {
 		title.EN = "- **`" + k.Name + "`**\n"
@@ -134,8 +161,9 @@ func describeKind(k alarmkind.Kind) bilingual.Text {
 		action = bilingual.Format("%s For details, run `%s`.", "%s详情可用 `%s` 查看。", action, show)
 	}
 	item := bilingual.Format("%s  - Cause: %s\n  - What to do: %s\n", "%s  - 原因：%s\n  - 处理：%s\n", title, cause, action)
-	if k.Notes.EN != "" {
-		item = bilingual.Format("%s  - Notes: %s\n", "%s  - 说明：%s\n", item, k.Notes)
+	item = bilingual.Format("%s  - ID: %s\n", "%s  - 编号：%s\n", item, k.ID)
+	if notes.EN == "" {
+		return item
 	}
-	return bilingual.Format("%s  - ID: %s\n", "%s  - 编号：%s\n", item, k.ID)
+	return bilingual.Format("%s  - Notes: %s\n", "%s  - 说明：%s\n", item, notes)
 }

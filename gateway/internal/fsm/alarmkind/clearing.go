@@ -21,11 +21,6 @@ var clearingKinds = []Kind{
 		Action: say(
 			"Find the days that are not cleared, close them, and then run gateway clearing run.",
 			"查看未清算的业务日，将其关账后执行 gateway clearing run。"),
-		Notes: say(
-			"`gongji_clearing_overdue` *(leader)* stays above 0 until the month is cleared. The gateway resolves the "+
-				"alarm within about ten minutes after that, and opens it again if the month becomes late again.",
-			"完成清算之前，`gongji_clearing_overdue`（主节点）一直大于 0。该月份完成清算后，"+
-				"网关会在约十分钟内关闭告警；如果该月份再次逾期，告警会重新打开。"),
 	},
 	{
 		Name: "transfer_late", Money: true, Command: showClearing,
@@ -35,7 +30,6 @@ var clearingKinds = []Kind{
 		Action: say(
 			"Ask the finance office and the other region whether it was paid or returned, then match a bank statement.",
 			"向财务部门及对方核实是否已付款或被退回，再匹配银行对账单。"),
-		Notes: say("The confirmation also resolves the alarm.", "确认后告警随之关闭。"),
 	},
 	{
 		Name: "settlement_differs", Money: true, Command: showClearing,
@@ -46,7 +40,6 @@ var clearingKinds = []Kind{
 			"Check with the other region whether it was paid. The region with the wrong record then runs gateway "+
 				"clearing settle again.",
 			"与对方核实款项是否已付，由有误一方再次执行 gateway clearing settle。"),
-		Notes: say("The item is a shortfall or a claim.", "该异常项是一笔短款或追索。"),
 	},
 	{
 		Name: "day_differs", Money: true, Command: showClearing,
@@ -71,9 +64,6 @@ var clearingKinds = []Kind{
 			"Do not pay this region's transfer. Export the statement, which has the signed proof, and send it to "+
 				"the federation authority. When the difference is resolved, run gateway clearing accept.",
 			"请勿支付本统筹区的划款。导出清算单（含签名证据）并报告联盟办公室。差异处理完毕后执行 gateway clearing accept。"),
-		Notes: say(
-			"The gateway resolves the alarm if days or lines were only unavailable and have now arrived.",
-			"如果只是业务日或明细行暂时无法取得，取得后网关会关闭该告警。"),
 	},
 	{
 		Name: "center_forked", Money: true, Command: showClearing,
@@ -94,7 +84,6 @@ var clearingKinds = []Kind{
 		Action: say(
 			"Ask the federation authority to name the center again with gateway directory alias --center.",
 			"请联盟办公室用 gateway directory alias --center 重新指定清算中心。"),
-		Notes: say("The new directory also resolves the alarm.", "新目录生效后告警随之关闭。"),
 	},
 	{
 		Name: "bank_differs", Money: true, Command: showClearing,
@@ -107,7 +96,6 @@ var clearingKinds = []Kind{
 			"Ask the bank what each open entry is, and record that on the Money page or with gateway clearing assign. "+
 				"Have any rest paid or excess returned, and match the next statement.",
 			"请向银行核实每笔待处理流水，并在“资金”页面或用 gateway clearing assign 登记。如有差额，请补足或退回，再匹配下一份对账单。"),
-		Notes: say("The gateway resolves the alarm when the entries add up.", "流水核对无误后，网关会关闭该告警。"),
 	},
 	{
 		Name: "receipt_unpaid", Money: true, Command: showClearing,
@@ -146,10 +134,6 @@ var clearingKinds = []Kind{
 		Action: say(
 			"Do not pay. Agree with the other parties, then run gateway clearing accept or gateway clearing reject.",
 			"请勿付款。与其他参与方商定后，执行 gateway clearing accept 或 gateway clearing reject。"),
-		Notes: say(
-			"An ID of the form `ROUND/PEER` means that the [lines with that peer "+
-				"differ](rounds.md#rounds-that-must-not-be-paid).",
-			"编号形如 `ROUND/PEER` 时，表示[与该对端之间的明细行不一致](rounds.zh-CN.md#不得付款的批次)。"),
 	},
 	{
 		Name: "round_unverified", Money: true, Command: showClearing,
@@ -159,10 +143,6 @@ var clearingKinds = []Kind{
 		Action: say(
 			"Do not pay. Check the directory for missing or revoked keys, and contact the organizing region.",
 			"请勿付款。核对目录版本及密钥是否已吊销，并联系发起方。"),
-		Notes: say(
-			"The alarm is also raised if this region cannot find its lines of the round. After a restore, close the "+
-				"lost days again.",
-			"本统筹区找不到自己在该批次中的明细行时，也会产生该告警。如果刚做过还原，请对丢失的业务日重新关账。"),
 	},
 	{
 		Name: "round_stalled", Money: true, Command: showClearing,
@@ -175,8 +155,5 @@ var clearingKinds = []Kind{
 			"Do not pay. Contact the regions that have not confirmed it. If they cannot return, agree with the other "+
 				"parties and run gateway clearing reject.",
 			"请勿付款。联系未确认的统筹区。如其无法恢复，与其他各方商定后执行 gateway clearing reject。"),
-		Notes: say(
-			"See [stalled rounds](rounds.md#stalled-rounds).",
-			"参见[停滞的批次](rounds.zh-CN.md#停滞的批次)。"),
 	},
 }

@@ -14,7 +14,6 @@ var paymentKinds = []Kind{
 		Action: say(
 			"Agree with the payer's region who bears the difference, then record that with gateway clearing settle.",
 			"与共济人参保地商定差额由谁承担，再用 gateway clearing settle 登记。"),
-		Notes: say("The money of one leg (one payer's share) is missing.", "某个支付分项（一位共济人承担的部分）的资金没有到位。"),
 	},
 	{
 		Name: "shortfall_reversed", Money: true, Command: showPayment,
@@ -39,13 +38,6 @@ var paymentKinds = []Kind{
 			"Find out why the core system rejected the capture. Agree with the visit region who bears the "+
 				"difference, then record that with gateway clearing settle.",
 			"查明核心系统拒绝扣款的原因，与就医地商定差额由谁承担，再用 gateway clearing settle 登记。"),
-		Notes: say(
-			"This happens if the core system does not support holds, or the account was closed. "+
-				"If you pay that region's "+
-				"claim, collect the money from the payer. See [when the money leaves the "+
-				"account](../core-sql.md#when-the-money-leaves-the-account).",
-			"原因是核心系统不支持冻结，或账户已注销。向该统筹区支付其追索的款项后，再向共济人追回。"+
-				"参见[资金何时离开账户](../core-sql.zh-CN.md#资金何时离开账户)。"),
 	},
 	{
 		Name: "claim", Money: true, Command: showPayment,
@@ -83,12 +75,6 @@ var paymentKinds = []Kind{
 			"If the core system has lost data, run gateway core repair with the time of its backup. Otherwise, have "+
 				"its administrator find out who placed the hold.",
 			"如果核心系统丢失了数据，请按其备份的时间执行 gateway core repair。否则，请其管理员查明该冻结的来源。"),
-		Notes: say(
-			"The repair ends every hold of its period that the gateway knows. For any other hold, ask the visit region "+
-				"whether the payment was confirmed, and have the account corrected. A reference that begins with `g-` is a "+
-				"wallet's backing hold, whose money always belongs to the payer.",
-			"修复会了结该时段内网关有记录的全部冻结。对于其他冻结，请向就医地核实该笔支付是否已确认，再更正账户。"+
-				"以 `g-` 开头的流水号是钱包的额度冻结，其资金始终属于共济人。"),
 	},
 	{
 		Name: "core_lacks", Money: true, Command: "gateway core repair --since TIME --reason TEXT",
@@ -104,42 +90,6 @@ var paymentKinds = []Kind{
 				"it, record with gateway clearing settle that the agency collects or writes off the money.",
 			"按备份的时间执行 gateway core repair；如果上一次修复对时间有警告，请改用更早的时间。账户余额不足的，待下次划入后再执行。"+
 				"只有仍无法更正时，才用 gateway clearing settle 登记由经办机构另行收回或核销。"),
-		Notes: say(
-			"A [repair](recovery.md#repair-a-core-system) raises this alarm for what it cannot repeat, and the daily "+
-				"comparison or a waiting refund raises it for a loss that nothing else has found. **Run the repair once more "+
-				"before anyone corrects the account by hand,** because a delayed call may have corrected it. If the account "+
-				"was already corrected after `new_core`, only resolve the alarm.\n\n"+
-				"- A missing capture or refund is an irregular item, whose ID is the hold's with `/c`. Its `amount` is "+
-				"missing as a debit, and its `refunded` as a credit. Every repair tries it again until two operators settle "+
-				"it, so settle it **before** the agency corrects the account. Only this region settles it: as `paid` if the "+
-				"agency and the payer make up the difference, and otherwise as `written_off`. Until then, the alarm cannot "+
-				"be resolved. `gateway payment show HOLD --open` names the payer. "+
-				"Refunds of the payment wait, and afterward become suspense items. "+
-				"Offset such an item against a debt that was written off, and record it as `paid` with that decision.\n"+
-				"- **In a SQL core, the money of a hold that is still open has already left the account.** If only its "+
-				"capture is missing, collect nothing, and settle the item as `paid`.\n"+
-				"- If the alarm's own ID ends with `/c`, a second loss has taken a further part of a settled hold. Have the "+
-				"account corrected, and resolve the alarm.\n"+
-				"- An open hold that could not be placed again fails at its capture, with `capture_failed`.\n"+
-				"- A repair never corrects a contradiction, such as a larger capture than the log has. It never repeats a "+
-				"release whose money became a suspense item, because the finance office may have paid it. It never places "+
-				"a hold that a recovery of the gateway has rebuilt. Have the account corrected, and resolve the alarm.\n"+
-				"- For a premium, the core system has rejected the registration, and the node's log has the reason. Have "+
-				"the premium registered by hand.",
-			"[修复](recovery.zh-CN.md#修复核心系统)对无法重做的资金变动产生此告警；每日对账或等待中的退费发现其他检查未发现的丢失时，也会产生此告警。"+
-				"**手工更正账户之前，请再执行一次修复，** 因为延迟到达的调用可能已经更正了账户。"+
-				"如果使用 `new_core` 之后已经手工更正过账户，只需处理该告警。\n\n"+
-				"- 缺失的扣款或退费是一个异常项，其编号为冻结号加 `/c`。`amount` 是少扣的金额，`refunded` 是少退的金额。"+
-				"在两名操作员了结之前，每次修复都会重试，因此请**先**了结，再由经办机构更正账户。只需本统筹区了结："+
-				"经办机构与共济人另行结清差额的，登记为 `paid`，否则登记为 `written_off`。在此之前，该告警无法标记为已处理。"+
-				"`gateway payment show HOLD --open` 会显示共济人。该支付的退费会一直等待，了结之后转为挂账款项。"+
-				"如果欠款已核销，请以该挂账款项冲抵，并凭该决定登记为 `paid`。\n"+
-				"- **使用 SQL 核心系统时，仍未了结的冻结所占的资金已经离开账户。** 如果缺失的只是其扣款，请不要再收款，直接以 `paid` 了结。\n"+
-				"- 如果告警本身的编号以 `/c` 结尾，说明再次丢失数据时，已了结的冻结又缺失了一部分。请更正账户后处理该告警。\n"+
-				"- 未能重新冻结的未结冻结会在扣款时失败，并产生 `capture_failed`。\n"+
-				"- 修复不会更正相互矛盾的记录，例如扣款金额大于日志所记。资金已转为挂账的解冻不会重做，因为财务部门可能已经清退。"+
-				"由网关恢复处理重建的冻结也不会重做。请更正账户后处理该告警。\n"+
-				"- 对于保费，核心系统拒绝了登记，原因见节点日志。请手工登记该保费。"),
 	},
 	{
 		Name: "limit_uncovered", Money: true,
@@ -152,11 +102,6 @@ var paymentKinds = []Kind{
 			"Notify the payer that this grant may not cover payments in full. The gateway retries the hold at least "+
 				"hourly.",
 			"告知共济人该授权下的支付可能不足额。网关至少每小时重试冻结一次。"),
-		Notes: say(
-			"The payer has spent the money of the [virtual limit](../protocol.md#13-virtual-limits) or is unknown. "+
-				"No money is lost. The alarm closes when all of the money is held again, or the payer is not insured.",
-			"原因是共济人已花掉[虚拟额度](../protocol.md#13-virtual-limits)对应的资金，或查无此人。资金不会丢失。"+
-				"全额冻结或共济人不在保时，告警自动关闭。"),
 	},
 	{
 		Name: "correction_pending", Money: true,
@@ -169,9 +114,6 @@ var paymentKinds = []Kind{
 		Action: say(
 			"Run the same gateway grants import again. The alarm closes when all approved changes are applied.",
 			"请再次执行同一条 gateway grants import 命令。已批准的变更全部生效后，告警自动关闭。"),
-		Notes: say(
-			"If the other rows are rejected, or you have sent them in another file, resolve the alarm with that reason.",
-			"如果其余各行被拒绝，或已用另一个文件提交，请以此为理由关闭告警。"),
 	},
 	{
 		Name: "correction_incomplete", Money: true,
@@ -186,11 +128,6 @@ var paymentKinds = []Kind{
 				"ended, add its row with the status ended. Correct the rejected rows, and send the file again.",
 			"请加 --dry-run 执行同一条 gateway grants import 命令，并查看结果文件。已解除的绑定，请补上该行并把状态填为已终止；"+
 				"被拒绝的行，请改正后重新提交文件。"),
-		Notes: say(
-			"The result file lists each missing grant as `absent`, with the row number 0. If the file was meant to "+
-				"have only some rows, resolve the alarm with that reason. See [corrections](../takeover.md#correct-an-import).",
-			"结果文件把缺少的授权列为 `absent`，行号为 0。如果文件本来就只含部分行，请以此为理由关闭告警。"+
-				"参见[更正导入](../takeover.zh-CN.md#更正导入)。"),
 	},
 	{
 		Name: "correction_excess", Money: true,
@@ -204,15 +141,6 @@ var paymentKinds = []Kind{
 			"The grant's line in the import's result file has its consent reference. Find the payer by it, and their "+
 				"payments on the console's page Citizen. If the payer does not accept them, have the institutions refund them.",
 			"请在导入的结果文件中按授权编号查到承诺书编号，据此找到共济人，再到控制台“参保人”页面查看其支付。共济人不认可的，请定点机构办理退费。"),
-		Notes: say(
-			"The amount is the largest excess over one limit. A later correction can add the earlier amount to its own. "+
-				"For an ended binding, it is all "+
-				"that the gateway has paid under it, also before its end. "+
-				"A quota is checked only for the present benefit year, and "+
-				"its alarm names the payer's grant that has paid most. It can be false if a later row of a large file lowers "+
-				"that payer's spending again.",
-			"金额是各项超额中最大的一项，再次更正时可能包含此前告警的金额。对已解除的绑定，金额是网关在其下的全部支付，含解除之前的支付。"+
-				"年度额度只核对本年度，其告警指明该共济人名下支付最多的授权。如果大文件中靠后的行又调低了该共济人的已用金额，这条告警可能是误报。"),
 	},
 	{
 		Name: "grants_ending", Money: true,
@@ -226,9 +154,6 @@ var paymentKinds = []Kind{
 			"First verify the insurance statuses in the core system, and correct them. When you resolve this alarm, "+
 				"the check runs again and permanently ends the grants of those who have been uninsured long enough.",
 			"请先核实并更正核心系统中的参保状态。处理本告警后网关将重新核查，并永久终止未参保已达规定时长人员的共济关系。"),
-		Notes: say(
-			"See [the daily check](../rules.md#the-daily-check).",
-			"参见[每日巡检](../rules.zh-CN.md#每日巡检)。"),
 	},
 	{
 		Name: "quota_exceeded", Money: true,
@@ -241,9 +166,6 @@ var paymentKinds = []Kind{
 		Action: say(
 			"Ask the payer to revoke an unspent wallet, have a payment refunded, or accept the excess.",
 			"请共济人撤销尚有余额的医保钱包，或办理退费，或认可超出的金额。"),
-		Notes: say(
-			"See [after a new identity number](../rules.md#after-a-new-identity-number).",
-			"参见[证件号码变更之后](../rules.zh-CN.md#证件号码变更之后)。"),
 	},
 }
 
@@ -257,14 +179,6 @@ var refundKinds = []Kind{
 			"Restore the gateway or core system of the payer's region, then check that the refund is complete. The "+
 				"gateway retries it automatically.",
 			"恢复共济人参保地的网关或核心系统，再核实退费已完成。网关会自动重试。"),
-		Notes: say(
-			"The alarm is raised only once for each refund, in the visit region and in the home region that cannot "+
-				"pay. The refund shows `region_unreachable` if the payer's home region is unreachable, or "+
-				"`core_unavailable` if its core system does not respond. If the fault is in the payer's region, notify its "+
-				"operators. No money is lost, and each retry has the same reference.",
-			"每笔退费只在就医地和无法退费的参保地各产生一次该告警。共济人的参保地不可达时，退费显示 "+
-				"`region_unreachable`；其核心系统没有响应时，显示 `core_unavailable`。如果故障在共济人的参保地，"+
-				"请通知其操作员。资金不会丢失，每次重试都使用同一个流水号。"),
 	},
 	{
 		Name: "refund_in_doubt", Money: true, Command: showClearing,
@@ -291,11 +205,6 @@ var refundKinds = []Kind{
 			"Restore the payment archive from another node or a backup. The gateway then continues and resolves this "+
 				"alarm.",
 			"请从其他节点或备份恢复该支付归档。网关会自动继续处理并解除本告警。"),
-		Notes: say(
-			"The payment has [left the state](../adr/0026-payment-archives.md), and the leader tries to read its "+
-				"archive every 10 seconds. Other payments are not affected, and no money is lost.",
-			"该支付已[移出状态](../adr/0026-payment-archives.md)，主节点每 10 秒尝试读取一次其归档。"+
-				"其他支付不受影响，资金也不会丢失。"),
 	},
 	{
 		Name: "refund_failed", Money: true, Command: showPayment,
@@ -307,11 +216,5 @@ var refundKinds = []Kind{
 		Action: say(
 			"Ask the payer's region to fix the cause, then ask the hospital's platform to request the refund again.",
 			"请共济人参保地排除原因，再由医院平台重新发起退费。"),
-		Notes: say(
-			"The refund's `code` gives the reason: the identity, the insurance status, a closed account or the core "+
-				"system. The new request is only for the part that failed. If the alarm names a payment, that payment was "+
-				"reversed after its 256th refund, and the two regions must return the rest outside the gateway.",
-			"退费的 `code` 给出了原因：身份信息、参保状态、账户已注销或核心系统。新的请求只针对失败的部分。"+
-				"如果告警给出的是支付号，说明该支付在第 256 次退费之后被冲正，剩余款项须由两个统筹区在网关之外退回。"),
 	},
 }

@@ -14,11 +14,6 @@ var premiumKinds = []Kind{
 		Action: say(
 			"Restore the core system, then check that the premium was registered or refunded.",
 			"恢复核心系统，再核实保费已登记或已退回。"),
-		Notes: say(
-			"The core system did not report the registration for 12 hours, so the gateway captured the money instead "+
-				"of releasing it. The core system's response settles the case, with a refund if necessary.",
-			"核心系统持续 12 小时没有响应登记结果，因此网关对这笔资金扣款，而没有解冻。"+
-				"收到核心系统的响应后此事即可了结，必要时会退费。"),
 	},
 	{
 		Name: "premium_twice", Money: true, Command: showPayment,
@@ -26,12 +21,6 @@ var premiumKinds = []Kind{
 		ID:     say("payment", "支付"),
 		Cause:  say("Two payments have paid the same premium.", "同一保费被扣缴两次。"),
 		Action: say("Ask the tax office to refund one of them.", "请联系税务部门退回其中一笔。"),
-		Notes: say(
-			"The alarm names the second payment. After a [move](../rules.md#premiums-after-a-move), the alarm's "+
-				"peer knows the other payment. If an [import](../takeover.md) has raised the alarm, the old system has "+
-				"made the other payment.",
-			"告警指明的是第二笔支付。如果发生在[转出](../rules.zh-CN.md#转出之后的保费)之后，"+
-				"可向告警中的对端查询另一笔支付。如果告警由[导入](../takeover.zh-CN.md)产生，另一笔是原系统缴纳的。"),
 	},
 	{
 		Name: "premium_partial", Money: true, Command: showPayment,
@@ -58,12 +47,6 @@ var premiumKinds = []Kind{
 			"Ask the earlier home. If the premium is unpaid or refunded, tell the person to pay the tax office "+
 				"directly.",
 			"向原参保地核实。如未缴纳或已退费，请通知参保人直接向税务部门缴纳。"),
-		Notes: say(
-			"Those payers are not charged even after you resolve the alarm. If the alarm's ID is a region's code, "+
-				"that region has exceeded a [limit](../limits.md) for such reports, and premiums may be paid twice. Call "+
-				"that region, or pause it.",
-			"关闭告警后也不会向这些共济人扣款。如果告警的编号是某统筹区的代码，"+
-				"说明该统筹区的此类报告超出了[上限](../limits.zh-CN.md)，保费可能重复缴纳。请联系该统筹区，或暂停与其业务。"),
 	},
 	{
 		Name: "premium_lost", Money: true, Command: showPayment,
@@ -88,12 +71,6 @@ var premiumKinds = []Kind{
 			"Withdraw the registration in the core system. After you resolve this alarm, the gateway relies on the "+
 				"core system's records again.",
 			"请在核心系统中撤销该登记。告警处理后，网关重新以核心系统为准。"),
-		Notes: say(
-			"One peer's reports open at most 100 alarms each of this kind, `premium_lost` and `premium_twice`. One "+
-				"further alarm has the peer's code as its ID and stands for the rest. Call that region, and find the "+
-				"payments in the node's log.",
-			"同一对端的报告最多产生本类、`premium_lost` 和 `premium_twice` 告警各 100 条。其余的合并为一条告警，"+
-				"其编号是对端的代码。请联系该统筹区，并在节点日志中查找这些支付。"),
 	},
 	{
 		Name: "premium_owed", Money: true, Command: showPayment,
@@ -105,9 +82,5 @@ var premiumKinds = []Kind{
 		Action: say(
 			"Check with the tax office and the payer's region, then collect or return the money.",
 			"与税务部门及共济人参保地核对，补收或退回该款项。"),
-		Notes: say(
-			"After a restore, the alarm is also raised when the gateway is about to release a collected premium that "+
-				"may already be registered.",
-			"还原之后，如果网关即将解冻一笔已代收的保费，而它可能已经登记，也会产生该告警。"),
 	},
 }

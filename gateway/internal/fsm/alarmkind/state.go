@@ -70,8 +70,6 @@ var stateKinds = []Kind{
 		Action: say(
 			"Decide which record stays. Close the other one's embedded account, or merge them with a new_number event.",
 			"请确定保留哪条记录，然后注销另一条记录的内置账户，或登记 new_number 变动将两者合并。"),
-		Notes: say(
-			"See [duplicate people](upgrade.md#duplicate-people).", "参见[重复的人员](upgrade.zh-CN.md#重复的人员)。"),
 	},
 	{
 		Name: "person_twice", Money: false,

@@ -20,8 +20,6 @@ const ManualPath = Path + "manual/"
 const (
 	chineseSuffix = ".zh-CN.md"
 	pictureSuffix = ".png"
-	// movedTitle is the title of a page that only links to its successor. Released programs print its path.
-	movedTitle = "Moved"
 )
 
 // manualPage is one page in one language.
@@ -81,11 +79,16 @@ func renderManual(files fs.FS) (map[string][]byte, error) {
 			if out[language+"/"+name], err = json.Marshal(page); err != nil {
 				return err
 			}
-			if page.Page == name {
-				lists[language+"/text"] = append(lists[language+"/text"], page)
-				page.Body = nil
-				lists[language+"/index"] = append(lists[language+"/index"], page)
+			for old, successor := range movedPages {
+				if file, anchor, _ := strings.Cut(successor, "#"); file == name {
+					moved := page
+					moved.At = anchor
+					out[language+"/"+old], _ = json.Marshal(moved) //nolint:errchkjson // It has just been encoded.
+				}
 			}
+			lists[language+"/text"] = append(lists[language+"/text"], page)
+			page.Body = nil
+			lists[language+"/index"] = append(lists[language+"/index"], page)
 		}
 		return nil
 	})
@@ -97,24 +100,9 @@ func renderManual(files fs.FS) (map[string][]byte, error) {
 	return out, err
 }
 
-// followMove renders a page, or its successor if it has moved.
-func followMove(files fs.FS, name string) (manualPage, error) {
-	page, err := renderPage(files, name)
-	if err != nil || len(page.Headings) == 0 || page.Headings[0].Text != movedTitle {
-		return page, err
-	}
-	link := (&element{Children: page.Body}).findPageLink()
-	if link == nil {
-		return page, nil
-	}
-	page, err = renderPage(files, link.Page)
-	page.At = link.Anchor
-	return page, err
-}
-
 // renderLanguages returns the page that readers of each language get.
 func renderLanguages(files fs.FS, name string) (map[string]manualPage, error) {
-	english, err := followMove(files, name)
+	english, err := renderPage(files, name)
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +114,7 @@ func renderLanguages(files fs.FS, name string) (map[string]manualPage, error) {
 	if err != nil {
 		return nil, err
 	}
-	chinese.Language, chinese.At = "zh", english.At
+	chinese.Language = "zh"
 	if len(chinese.Headings) == len(english.Headings) { // A repository check requires this.
 		for i := range english.Headings {
 			both := []string{english.Headings[i].Anchors[0], chinese.Headings[i].Anchors[0]}

@@ -153,21 +153,6 @@ func (e *element) setTarget(link string, files fs.FS, name string) {
 	}
 }
 
-// findPageLink returns the first link to a page of the manual, or nil.
-func (e *element) findPageLink() *element {
-	if e.Page != "" {
-		return e
-	}
-	for _, child := range e.Children {
-		if child, ok := child.(*element); ok {
-			if link := child.findPageLink(); link != nil {
-				return link
-			}
-		}
-	}
-	return nil
-}
-
 func (e *element) text() string {
 	var b strings.Builder
 	for _, child := range e.Children {

@@ -1,7 +1,6 @@
 package console_test
 
 import (
-	"io/fs"
 	"slices"
 	"strings"
 	"testing"
@@ -18,7 +17,8 @@ var releasedPages = map[string]string{
 	"kafka*": "Kafka", "national*": "national", "onboarding": "key", "operations": "operate",
 	"performance": "performance", "platforms": "platform", "protocol": "protocol", "reliability": "reliability",
 	"rules*": "rules", "sandbox": "sandbox", "signing": "sign", "tlcp*": "TLCP",
-	"book*": "account store", "office-files*": "Excel",
+	"book*": "account store", "office-files*": "Excel", "people": "people", "pilot*": "first payment",
+	"testnet-clock": "clock",
 
 	"operations/alarms*": "alert", "operations/archives*": "archive", "operations/backup": "back",
 	"operations/bring-up*": "region", "operations/console": "console", "operations/directory": "directory",
@@ -28,7 +28,10 @@ var releasedPages = map[string]string{
 	"operations/nodes": "node", "operations/notices": "webhook", "operations/operators*": "operator",
 	"operations/payments": "payment", "operations/platforms*": "platform", "operations/recovery*": "recover",
 	"operations/restart": "restart", "operations/retention*": "retention", "operations/sites*": "site",
-	"operations/traces": "trac", "operations/upgrade": "upgrade",
+	"operations/traces": "trac", "operations/upgrade": "upgrade", "operations/setup*": "setup",
+	"operations/clearing*": "clearing", "operations/clocks": "clock", "operations/inboxes": "inbox",
+	"operations/life-events": "deaths", "operations/money": "money", "operations/operators-api": "admin API",
+	"operations/suspense": "suspense",
 }
 
 // releasedRunbooks are the pages that the released alert rules link to in both languages.
@@ -36,15 +39,12 @@ const releasedRunbooks = `backup-lags backup-old core-away day-open disk-damaged
 	inbox-flooded input-refused kafka-trouble keys-trouble link-stopped money-differs money-waits no-leader node-down
 	node-unfit notices-fail payments-fail payments-slow peer-unreachable recovery`
 
-// TestReleasedPathsLeadToTheirSubject (R-27): each file exists, and the console opens the section that replaces it.
+// TestReleasedPathsLeadToTheirSubject (R-27): the console opens each page, or the section that replaces it.
 func TestReleasedPathsLeadToTheirSubject(t *testing.T) {
 	t.Parallel()
 	manual := console.NewManual(docs.Files)
 	check := func(name, subject string) {
 		name, translated := strings.CutSuffix(name, "*")
-		if _, err := fs.Stat(docs.Files, name+".zh-CN.md"); translated && err != nil {
-			t.Error(err)
-		}
 		page := readManual[manualPage](t, manual, "en/"+name+".md")
 		title := ""
 		for i, heading := range page.Headings {
@@ -55,8 +55,9 @@ func TestReleasedPathsLeadToTheirSubject(t *testing.T) {
 		if !strings.Contains(strings.ToLower(title), strings.ToLower(subject)) {
 			t.Errorf("%s.md opens %q of %s, which is not about %q", name, title, page.Page, subject)
 		}
-		if other := readManual[manualPage](t, manual, "zh/"+name+".md"); other.Page != page.Page || other.At != page.At {
-			t.Errorf("%s.md opens %s#%s in Chinese", name, other.Page, other.At)
+		other := readManual[manualPage](t, manual, "zh/"+name+".md")
+		if other.Page != page.Page || other.At != page.At || translated && other.Language != "zh" {
+			t.Errorf("%s.md opens %s#%s in %s for a Chinese reader", name, other.Page, other.At, other.Language)
 		}
 	}
 	for name, subject := range releasedPages {
@@ -66,7 +67,7 @@ func TestReleasedPathsLeadToTheirSubject(t *testing.T) {
 		check("operations/alerts/"+name+"*", "Gongji"+strings.ReplaceAll(name, "-", ""))
 	}
 	for _, page := range readManual[[]manualPage](t, manual, "en/index") {
-		if page.At != "" || page.Headings[0].Text == "Moved" {
+		if page.At != "" {
 			t.Errorf("the index lists the moved page %s", page.Page)
 		}
 	}
