@@ -52,9 +52,12 @@ func commandPlan() map[string][]string {
 		"operate":   {"cli"},
 		"accounts":  {"cli"},
 		"accesscmd": {"cli", "keycmd"},
-		"authority": {"cli", "keycmd", "kafkacmd"},
+		"mail":      {"cli"},
+		"authority": {"cli", "keycmd", "kafkacmd", "mail"},
 		"nodecmd":   {"cli", "keycmd", "kafkacmd", "operate", "auditcmd"},
-		"setupcmd":  {"cli", "keycmd", "kafkacmd", "operate", "auditcmd", "accounts", "accesscmd", "authority", "nodecmd"},
+		"setupcmd": {
+			"cli", "keycmd", "kafkacmd", "operate", "auditcmd", "accounts", "accesscmd", "mail", "authority", "nodecmd",
+		},
 	}
 }
 

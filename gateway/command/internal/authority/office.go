@@ -15,6 +15,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/keycmd"
+	"gongji/gateway/command/internal/mail"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/formats/papers"
 )
@@ -66,7 +67,7 @@ func (o OfficeFolder) draft() *draftFile {
 }
 
 func (o OfficeFolder) requireOffice() error {
-	if cli.IsMissing(o.Path(RootsName)) {
+	if cli.IsMissing(o.Path(mail.RootsName)) {
 		return cli.RefuseWith("%s was not created by gateway office init: specify the correct folder with --office",
 			"%s 不是 gateway office init 生成的目录：请用 --office 指定", o.Office)
 	}
@@ -75,10 +76,10 @@ func (o OfficeFolder) requireOffice() error {
 
 // PreviousFile is the directory in force; empty before the first.
 func (o OfficeFolder) PreviousFile() string {
-	if cli.IsMissing(o.Path(DirectoryName)) {
+	if cli.IsMissing(o.Path(mail.DirectoryName)) {
 		return ""
 	}
-	return o.Path(DirectoryName)
+	return o.Path(mail.DirectoryName)
 }
 
 // hasSignedDraft reports whether somebody has signed the draft as it stands now.
@@ -137,7 +138,7 @@ func (c *officeInit) Run(p *cli.Program) error {
 	}
 	text := fmt.Appendf(nil, "threshold: %d\nroots:\n", c.Threshold)
 	for _, file := range c.Roots {
-		half, err := ReadMailed(file, config.FileMax)
+		half, err := mail.ReadMailed(file, config.FileMax)
 		if err != nil {
 			return err
 		}
@@ -156,7 +157,7 @@ func (c *officeInit) Run(p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(PrintFingerprint(p, c.Path(RootsName), roots),
+	return errors.Join(mail.PrintFingerprint(p, c.Path(mail.RootsName), roots),
 		p.Print("next / 下一步: gateway office needs --brokers HOST:PORT,HOST:PORT,HOST:PORT --make --remember\n"))
 }
 
@@ -173,7 +174,7 @@ func (c *officeInit) fillOffice(p *cli.Program, ring keycmd.KeeperFlags, roots [
 			return err
 		}
 	}
-	return cli.ReplaceFile(c.Path(RootsName), roots, cli.PublicMode)
+	return cli.ReplaceFile(c.Path(mail.RootsName), roots, cli.PublicMode)
 }
 
 type officeSign struct {
@@ -197,7 +198,7 @@ func (c *officeSign) Run(ctx context.Context, p *cli.Program) error {
 	if unread != nil {
 		return unread
 	}
-	sign := dirSign{File: c.Path(draftName), Roots: c.Path(RootsName), Previous: c.PreviousFile(), Out: c.Path(signedName)}
+	sign := dirSign{File: c.Path(draftName), Roots: c.Path(mail.RootsName), Previous: c.PreviousFile(), Out: c.Path(signedName)}
 	sign.summarize = func(before, after federation.DirectoryData) error { return r.summarize(p, before, after) }
 	sign.unlock, sign.allFollow = c.UnlockRing, r.allFollowRoots()
 	switch begun, err := c.hasSignedDraft(); {

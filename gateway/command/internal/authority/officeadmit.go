@@ -19,6 +19,7 @@ import (
 	"gongji/federation/root"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/keycmd"
+	"gongji/gateway/command/internal/mail"
 	"gongji/gateway/internal/formats/papers"
 )
 
@@ -81,7 +82,7 @@ func (c *officeAdmit) Run(ctx context.Context, p *cli.Program, line *kong.Contex
 			return c.auditRejection(p, file, err)
 		}
 		if all[i] = a; a.earlier.Request == a.fingerprint {
-			if d, failed := cli.ReadDirectory(c.Path(DirectoryName)); failed == nil && isListed(d.Members(), a.member) {
+			if d, failed := cli.ReadDirectory(c.Path(mail.DirectoryName)); failed == nil && isListed(d.Members(), a.member) {
 				a.published = d
 			}
 		}
@@ -103,7 +104,7 @@ func (c *officeAdmit) confirm(ctx context.Context, p *cli.Program, all []*applic
 			return c.auditRejection(p, c.Requests[i], err)
 		}
 		p.Warn("request of %s, bank account %s / %[1]s 的申请，银行账户 %s\n",
-			cli.DropControls(a.csr.Region+" "+a.member.Name), DescribeBank(p.Err, a.request.Bank))
+			cli.DropControls(a.csr.Region+" "+a.member.Name), mail.DescribeBank(p.Err, a.request.Bank))
 		warnOfReplacement(p, &a.invitation)
 	}
 	return p.Confirm(ctx, "Issue the certificates, and add this to the draft?", "是否签发证书并列入草稿？")
@@ -157,7 +158,7 @@ func (c *officeAdmit) finish(p *cli.Program, a *applicant, planned *federation.D
 
 func (c *officeAdmit) readRequest(p *cli.Program, i int) (*applicant, error) {
 	file := c.Requests[i]
-	text, err := ReadMailed(file, DraftMax)
+	text, err := mail.ReadMailed(file, DraftMax)
 	if err != nil {
 		return nil, err
 	}
@@ -185,7 +186,7 @@ func (c *officeAdmit) readPlainRequest(_ *cli.Program, file string, text []byte)
 		return nil, cli.UsageErrorf("%s has no invitation: specify --region, and neither --make nor --region-password-file "+
 			"/ %[1]s 不含邀请函：请指定 --region，且不要使用 --make 和 --region-password-file", file)
 	}
-	request, err := cli.ParseJSON[AdmissionRequest](text)
+	request, err := cli.ParseJSON[mail.AdmissionRequest](text)
 	if err != nil {
 		return nil, cli.Errorf("%s: %w", file, err)
 	}

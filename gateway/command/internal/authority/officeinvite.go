@@ -24,6 +24,7 @@ import (
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/kafkacmd"
 	"gongji/gateway/command/internal/keycmd"
+	"gongji/gateway/command/internal/mail"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/support/textfile"
@@ -326,7 +327,7 @@ func (o OfficeFolder) writeReplies(p *cli.Program) error {
 	if len(records) == 0 {
 		return nil
 	}
-	d, err := cli.ReadDirectory(o.Path(DirectoryName))
+	d, err := cli.ReadDirectory(o.Path(mail.DirectoryName))
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/kafkacmd"
+	"gongji/gateway/command/internal/mail"
 	"gongji/gateway/config"
 )
 
@@ -45,7 +46,7 @@ func (o OfficeFolder) recallKafka(line *kong.Context) error {
 	if isGiven("brokers") || isGiven("offline") {
 		return nil
 	}
-	stored, err := cli.ParseFile(o.Path(kafkaName), config.FileMax, ParseMailed[map[string]json.RawMessage])
+	stored, err := cli.ParseFile(o.Path(kafkaName), config.FileMax, mail.ParseMailed[map[string]json.RawMessage])
 	for _, f := range line.Flags() {
 		isNeeded := !isGiven(f.Name) && (isGiven("make") || !strings.HasPrefix(f.Name, "admin-"))
 		if err == nil && isNeeded && stored[f.Name] != nil && slices.Contains(rememberedFlags, f.Name) {

@@ -17,6 +17,7 @@ import (
 	"gongji/federation/root"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/kafkacmd"
+	"gongji/gateway/command/internal/mail"
 )
 
 type officePublish struct {
@@ -41,8 +42,8 @@ func (c *officePublish) Run(ctx context.Context, p *cli.Program, line *kong.Cont
 	if err != nil {
 		return err
 	}
-	live := c.Path(DirectoryName)
-	publish := dirPublish{File: live, Flags: c.Flags, Roots: c.Path(RootsName), To: live}
+	live := c.Path(mail.DirectoryName)
+	publish := dirPublish{File: live, Flags: c.Flags, Roots: c.Path(mail.RootsName), To: live}
 	if cli.IsMissing(c.Path(draftName)) {
 		if err = publish.Run(ctx, p); err != nil {
 			return err
@@ -70,13 +71,13 @@ func (c *officePublish) Run(ctx context.Context, p *cli.Program, line *kong.Cont
 
 // finish writes the files that follow from the published version.
 func (c *officePublish) finish(p *cli.Program, roots federation.Roots, isNew bool) error {
-	d, err := cli.ReadDirectory(c.Path(DirectoryName))
+	d, err := cli.ReadDirectory(c.Path(mail.DirectoryName))
 	if err != nil {
 		return err
 	}
 	roots = d.RootChain().Current(cli.NewChecker(), roots)
 	if err = c.writePublishedRoots(roots); err == nil && len(d.RootChain()) > 0 {
-		err = cli.ReplaceFile(c.Path(RootsName), encodeRoots(roots), cli.PublicMode)
+		err = cli.ReplaceFile(c.Path(mail.RootsName), encodeRoots(roots), cli.PublicMode)
 	}
 	if err == nil && isNew {
 		event := officeEvent{Event: "published", Version: d.Version(), Digest: fmt.Sprintf("%x", d.Digest())}

@@ -20,6 +20,7 @@ import (
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/kafkacmd"
 	"gongji/gateway/command/internal/keycmd"
+	"gongji/gateway/command/internal/mail"
 	"gongji/gateway/internal/formats/papers"
 )
 
@@ -170,7 +171,7 @@ func (c *officeRenew) findRequest(p *cli.Program, r *renewals) ([]byte, error) {
 		return nil, cli.RefuseWith("no stored request has this fingerprint: compare it again, or ask the region for the file",
 			"已保存的申请中没有该指纹：请重新核对，或请该统筹区提交申请文件")
 	}
-	text, err := ReadMailed(c.File, reportMax)
+	text, err := mail.ReadMailed(c.File, reportMax)
 	if err != nil {
 		return nil, err
 	}

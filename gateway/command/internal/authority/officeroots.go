@@ -16,6 +16,7 @@ import (
 	"gongji/federation"
 	"gongji/federation/root"
 	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/command/internal/mail"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/formats/papers"
 )
@@ -30,7 +31,7 @@ func encodeRoots(roots federation.Roots) []byte {
 
 // readRootKey reads a file of gateway office key. Its error does not quote the file, which may be a secret by mistake.
 func readRootKey(path string) (federation.RootKey, error) {
-	half, err := ReadMailed(path, config.FileMax)
+	half, err := mail.ReadMailed(path, config.FileMax)
 	if err != nil {
 		return federation.RootKey{}, err
 	}
@@ -44,12 +45,12 @@ func readRootKey(path string) (federation.RootKey, error) {
 
 // publishedRootsPath is the copy of roots.yaml that shows whether somebody has edited that file.
 func (o OfficeFolder) publishedRootsPath() string {
-	return filepath.Join(o.Path(versionsName), RootsName)
+	return filepath.Join(o.Path(versionsName), mail.RootsName)
 }
 
 // readRoots returns the root keys of the current version. It rejects a roots.yaml that was edited by hand.
 func (o OfficeFolder) readRoots() (federation.Roots, error) {
-	roots, err := cli.ParseFile(o.Path(RootsName), config.FileMax, ParseRoots)
+	roots, err := cli.ParseFile(o.Path(mail.RootsName), config.FileMax, ParseRoots)
 	if err != nil || o.PreviousFile() == "" {
 		return roots, err
 	}
@@ -69,11 +70,11 @@ func (o OfficeFolder) readRoots() (federation.Roots, error) {
 			return roots, o.writePublishedRoots(roots)
 		}
 		return roots, cli.RefuseWith("%s has not signed the current directory: undo the changes to that file, and use "+
-			"gateway office roots", "当前目录并非由 %s 中的密钥签署：请撤回对该文件的修改，并改用 gateway office roots", o.Path(RootsName))
+			"gateway office roots", "当前目录并非由 %s 中的密钥签署：请撤回对该文件的修改，并改用 gateway office roots", o.Path(mail.RootsName))
 	case err == nil && (!published.HasKeysOf(roots) || published.Threshold != roots.Threshold):
 		return roots, cli.RefuseWith("%s was edited, but the members still trust the earlier root keys: restore it from %s, "+
 			"and use gateway office roots", "%s 已被修改，但各成员仍信任原来的根密钥：请用 %s 还原，并改用 gateway office roots",
-			o.Path(RootsName), o.publishedRootsPath())
+			o.Path(mail.RootsName), o.publishedRootsPath())
 	}
 	return roots, err
 }
@@ -139,7 +140,7 @@ func (c *officeRoots) change(current, next federation.Roots) (federation.Roots, 
 		}
 		isNamed := func(k federation.RootKey) bool { return k.ID == id }
 		if !slices.ContainsFunc(slices.Concat(current.Keys, next.Keys), isNamed) {
-			return next, cli.RefuseWith("%s is not a root key: see %s", "%s 不是根密钥：请查看 %s", id, c.Path(RootsName))
+			return next, cli.RefuseWith("%s is not a root key: see %s", "%s 不是根密钥：请查看 %s", id, c.Path(mail.RootsName))
 		}
 		next.Keys = slices.DeleteFunc(next.Keys, isNamed)
 	}

@@ -16,6 +16,7 @@ import (
 	"gongji/federation"
 	"gongji/federation/root"
 	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/command/internal/mail"
 	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/internal/support/textfile"
@@ -154,7 +155,7 @@ func (o OfficeFolder) describeAdmission(m federation.Member) finding.Finding {
 	text, _ := textfile.Read(o.requestPath(m.Code), DraftMax) // gateway directory add-region stores none
 	if paper, err := papers.Read[papers.JoinRequest](text); err == nil {
 		offer, fingerprint = paper.Body.Offer, paper.Fingerprint(emm.New())
-	} else if request, err := cli.ParseJSON[AdmissionRequest](text); err == nil {
+	} else if request, err := cli.ParseJSON[mail.AdmissionRequest](text); err == nil {
 		if identity, err := json.Marshal(request.Identity()); err == nil {
 			offer, fingerprint = request.Offer, papers.Fingerprint(emm.New(), identity)
 		}

@@ -14,8 +14,8 @@ import (
 
 	"gongji/crypto"
 	"gongji/crypto/sm/emm"
-	"gongji/gateway/command/internal/authority"
 	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/command/internal/mail"
 	"gongji/gateway/command/internal/nodecmd"
 	"gongji/gateway/internal/cluster/setup"
 	"gongji/gateway/internal/domain/operator"
@@ -258,7 +258,7 @@ func describeBank(v cli.Voice, p *setup.Plan, text []byte) string {
 	if err != nil || request.Fingerprint(emm.New()) != p.Request {
 		return v.Text("UNKNOWN, so ask the federation authority / 未知，请向联盟办公室核实")
 	}
-	return authority.DescribeBank(v, request.Body.Bank)
+	return mail.DescribeBank(v, request.Body.Bank)
 }
 
 func describeRestore(v cli.Voice, p *setup.Plan, r *setup.Restore) [][]string {

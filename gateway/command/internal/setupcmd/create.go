@@ -24,6 +24,7 @@ import (
 	"gongji/gateway/command/internal/authority"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/keycmd"
+	"gongji/gateway/command/internal/mail"
 	"gongji/gateway/command/internal/nodecmd"
 	"gongji/gateway/command/internal/operate"
 	"gongji/gateway/config"
@@ -192,7 +193,7 @@ func (r *newRegion) readInputs(ctx context.Context, old *setup.Draft) error {
 // readInvitation returns the invitation's fingerprint. An invitation that the folder already uses may have expired.
 func (r *newRegion) readInvitation(old *setup.Draft) (string, error) {
 	var err error
-	if r.paper, err = authority.ReadMailed(r.Invitation, papers.SizeMax); err != nil {
+	if r.paper, err = mail.ReadMailed(r.Invitation, papers.SizeMax); err != nil {
 		return "", err
 	}
 	paper, err := papers.Read[papers.Invitation](r.paper)

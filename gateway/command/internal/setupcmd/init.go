@@ -30,6 +30,7 @@ import (
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/kafkacmd"
 	"gongji/gateway/command/internal/keycmd"
+	"gongji/gateway/command/internal/mail"
 	"gongji/gateway/command/internal/nodecmd"
 	"gongji/gateway/command/internal/operate"
 	"gongji/gateway/config"
@@ -91,7 +92,7 @@ func isHost(host string) bool {
 
 func (c *regionInit) planNodes() ([]nodePlan, error) {
 	var nodes []nodePlan
-	taken, onHost := map[string]bool{authorityFolder: true, authority.RequestName: true}, map[string]int{}
+	taken, onHost := map[string]bool{authorityFolder: true, mail.RequestName: true}, map[string]int{}
 	for _, word := range c.Nodes {
 		id, host, _ := strings.Cut(word, "=")
 		host = cmp.Or(host, c.Host, id)
@@ -172,7 +173,7 @@ func (c *regionInit) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	var request authority.AdmissionRequest
+	var request mail.AdmissionRequest
 	err = cli.FillNewFolder(c.Out, func() error {
 		var failed error
 		if request, failed = c.makeKeys(p, shared); failed != nil {
@@ -190,7 +191,7 @@ func (c *regionInit) Run(ctx context.Context, p *cli.Program) error {
 	return errors.Join(err,
 		p.Print("%s: this folder is secret, so do not copy it to the nodes / 机密，请勿放在节点上\n",
 			filepath.Join(c.Out, authorityFolder)),
-		authority.PrintFingerprint(p, filepath.Join(c.Out, authority.RequestName), request.Identity()),
+		mail.PrintFingerprint(p, filepath.Join(c.Out, mail.RequestName), request.Identity()),
 		p.Print("Send this request to the federation authority. After it replies, run "+
 			"/ 请将此申请交给联盟办公室，之后: gateway region join %s\n", c.Out))
 }
@@ -250,8 +251,8 @@ func (c *regionInit) convertPeople(ctx context.Context, p *cli.Program) ([]byte,
 }
 
 // makeKeys adds a new key ring to the files that all nodes get, and returns the request for its certificates.
-func (c *regionInit) makeKeys(p *cli.Program, shared folderContent) (authority.AdmissionRequest, error) {
-	r := authority.AdmissionRequest{Protocol: federation.ProtocolInbox, Offer: federation.Member{
+func (c *regionInit) makeKeys(p *cli.Program, shared folderContent) (mail.AdmissionRequest, error) {
+	r := mail.AdmissionRequest{Protocol: federation.ProtocolInbox, Offer: federation.Member{
 		Code: federation.Region(c.Code), Name: c.Name, Aliases: []string{}, State: federation.MemberPilot, Protocol: 1,
 	}}
 	flags := keycmd.RingFlags{Keys: filepath.Join(c.Out, "keys"), KEK: filepath.Join(c.Out, "kek")}
@@ -284,7 +285,7 @@ func (c *regionInit) makeKeys(p *cli.Program, shared folderContent) (authority.A
 }
 
 func (c *regionInit) writeNodes(
-	p *cli.Program, nodes []nodePlan, shared folderContent, r authority.AdmissionRequest,
+	p *cli.Program, nodes []nodePlan, shared folderContent, r mail.AdmissionRequest,
 ) error {
 	var err error
 	if shared[cli.NodesCA+".crt"], err = c.openNodesAuthority(p.Now()); err != nil {
@@ -314,7 +315,7 @@ func (c *regionInit) writeNodes(
 	if err != nil {
 		return err
 	}
-	return cli.WriteNew(filepath.Join(c.Out, authority.RequestName), append(text, '\n'))
+	return cli.WriteNew(filepath.Join(c.Out, mail.RequestName), append(text, '\n'))
 }
 
 // validateBeforeJoin finds wrong flags before the office has certified keys for them. Any key stands in for the root.
@@ -323,7 +324,7 @@ func validateBeforeJoin(file string, public []byte) error {
 	if err != nil {
 		return err
 	}
-	c.Directory.File = authority.DirectoryName
+	c.Directory.File = mail.DirectoryName
 	c.Directory.Roots = []config.Root{{ID: "unknown", Public: base64.StdEncoding.EncodeToString(public)}}
 	return c.Validate()
 }

@@ -14,10 +14,10 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/command/internal/authority"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/kafkacmd"
 	"gongji/gateway/command/internal/keycmd"
+	"gongji/gateway/command/internal/mail"
 	"gongji/gateway/command/internal/nodecmd"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/setup"
@@ -69,7 +69,7 @@ func (c *regionInstall) Run(ctx context.Context, p *cli.Program) error {
 
 // readOwnReply rejects the reply to another request. It verifies no signature.
 func (c *regionInstall) readOwnReply(p *cli.Program, plan *setup.Plan) ([]byte, papers.Paper[papers.Admission], error) {
-	reply, err := cli.ParseFile(c.File, papers.SizeMax, authority.ParseMailed[papers.Reply])
+	reply, err := cli.ParseFile(c.File, papers.SizeMax, mail.ParseMailed[papers.Reply])
 	if err != nil {
 		return nil, papers.Paper[papers.Admission]{}, errors.Join(err, cli.RefuseWith(
 			"specify the file that gateway office publish has written for this region",
@@ -104,7 +104,7 @@ func (c *regionInstall) readReply(ctx context.Context, p *cli.Program, d *setup.
 		checkListing(p, invitation.Body.Roots, signed, request.Body.Offer)); err != nil {
 		return nil, errors.Join(err, c.rejectReply(p, &d.Plan, admission))
 	}
-	files := folderContent{authority.DirectoryName: signed}
+	files := folderContent{mail.DirectoryName: signed}
 	if admission.Body.User != "" {
 		err = withNodeKeys(p, c.folder(), func(ring keycmd.NodeKeys) error {
 			unwrap := func(wrapped []byte) ([]byte, error) { return ring.Unwrap(request.Body.Offer.Keys[1].ID, wrapped) }
@@ -138,7 +138,7 @@ func (c *regionInstall) tryLogin(
 	const scratch = "install.yaml"
 	defer func() { _ = removeIfThere(f.Path(scratch)) }() // it has no secret
 	err := errors.Join(f.Write(scratch, d.Files[nodecmd.ConfigName]),
-		f.Write(authority.DirectoryName, files[authority.DirectoryName]))
+		f.Write(mail.DirectoryName, files[mail.DirectoryName]))
 	conf, unread := config.Read(f.Path(scratch))
 	if d.Login = (config.KafkaSASL{}); a.User != "" {
 		d.Login = config.KafkaSASL{Mechanism: a.Mechanism, User: a.User, PasswordFile: kafkaPasswordName}

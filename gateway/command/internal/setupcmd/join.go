@@ -20,6 +20,7 @@ import (
 	"gongji/gateway/command/internal/authority"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/kafkacmd"
+	"gongji/gateway/command/internal/mail"
 	"gongji/gateway/command/internal/nodecmd"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/setup"
@@ -66,7 +67,7 @@ func (c *regionJoin) completeFolders(p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	changes, added := folderContent{}, folderContent{authority.DirectoryName: d.Signed(), operatorsName: officers}
+	changes, added := folderContent{}, folderContent{mail.DirectoryName: d.Signed(), operatorsName: officers}
 	for _, file := range configs {
 		if err = planJoin(changes, filepath.Join(c.Folder, file), roots, added); err != nil {
 			return err
@@ -77,7 +78,7 @@ func (c *regionJoin) completeFolders(p *cli.Program) error {
 			return err
 		}
 	}
-	return errors.Join(authority.PrintFingerprint(p, c.Path(authority.RootsName), roots), p.Print(
+	return errors.Join(mail.PrintFingerprint(p, c.Path(mail.RootsName), roots), p.Print(
 		"Confirm the fingerprint with the federation authority. Move each node's folder to its machine, and run there "+
 			"/ 请与联盟办公室核对指纹，将各节点目录移至其主机并执行: gateway check --config %s\n", nodecmd.ConfigName))
 }
@@ -87,13 +88,13 @@ func (c *regionJoin) readAnswer(p *cli.Program) (federation.Roots, *federation.D
 	if c.PreviousFile() == "" {
 		return federation.Roots{}, nil, cli.RefuseWith(
 			"%s does not exist: wait for gateway office publish, or check --office",
-			"%s 不存在：请等待 gateway office publish，或核对 --office", c.Path(authority.DirectoryName))
+			"%s 不存在：请等待 gateway office publish，或核对 --office", c.Path(mail.DirectoryName))
 	}
-	roots, err := cli.ParseFile(c.Path(authority.RootsName), config.FileMax, authority.ParseRoots)
+	roots, err := cli.ParseFile(c.Path(mail.RootsName), config.FileMax, authority.ParseRoots)
 	if err != nil {
 		return roots, nil, err
 	}
-	d, err := authority.ReadSignedBy(cli.NewChecker(), roots, c.Path(authority.DirectoryName))
+	d, err := authority.ReadSignedBy(cli.NewChecker(), roots, c.Path(mail.DirectoryName))
 	if err == nil {
 		err = kafkacmd.AcceptDirectory(p, d, nil, true)
 	}
@@ -101,8 +102,8 @@ func (c *regionJoin) readAnswer(p *cli.Program) (federation.Roots, *federation.D
 		return roots, nil, errors.Join(err, cli.RefuseWith("ask the federation authority to send both files again",
 			"请向联盟办公室重新索取两个文件"))
 	}
-	request, err := cli.ParseFile(filepath.Join(c.Folder, authority.RequestName), authority.DraftMax,
-		cli.ParseJSON[authority.AdmissionRequest])
+	request, err := cli.ParseFile(filepath.Join(c.Folder, mail.RequestName), authority.DraftMax,
+		cli.ParseJSON[mail.AdmissionRequest])
 	for _, k := range request.Offer.Keys {
 		if listed, _ := d.Key(request.Offer.Code, k.ID); listed.Revoked || !bytes.Equal(listed.Public, k.Public) {
 			return roots, nil, cli.RefuseWith("the directory does not list the keys of %s: ask the federation authority to "+
@@ -116,7 +117,7 @@ func (c *regionJoin) readAnswer(p *cli.Program) (federation.Roots, *federation.D
 func (c *regionJoin) encodeOfficers() ([]byte, error) {
 	var officers []admin.Enrollment
 	for _, file := range c.Officers {
-		card, err := cli.ParseFile(file, config.FileMax, authority.ParseMailed[operator.Registration])
+		card, err := cli.ParseFile(file, config.FileMax, mail.ParseMailed[operator.Registration])
 		if err != nil || card.Check(emm.New()) != nil {
 			return nil, errors.Join(err, cli.RefuseWith("%s is not a valid registration: create one with gateway operators "+
 				"enroll",
@@ -143,7 +144,7 @@ func planJoin(changes folderContent, file string, roots federation.Roots, added 
 		}
 	}
 	section := fmt.Appendf(nil, "\n# The federation's directory, and the keys of those who sign it.\n"+
-		"directory:\n  file: %s\n  threshold: %d\n  roots:\n", authority.DirectoryName, roots.Threshold)
+		"directory:\n  file: %s\n  threshold: %d\n  roots:\n", mail.DirectoryName, roots.Threshold)
 	for _, k := range roots.Keys {
 		section = fmt.Appendf(section, "    - {id: %q, public: %q}\n", k.ID, base64.StdEncoding.EncodeToString(k.Public))
 	}

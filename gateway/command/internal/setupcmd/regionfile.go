@@ -24,8 +24,8 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command/internal/accesscmd"
 	"gongji/gateway/command/internal/accounts"
-	"gongji/gateway/command/internal/authority"
 	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/command/internal/mail"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/kit"
 	"gongji/gateway/internal/cluster/setup"
@@ -220,7 +220,7 @@ func (f *regionFile) readStaff(plan *setup.Plan, content *setup.Content, c confi
 }
 
 func readStaffCard(e staffEntry, tokens *trust.Operators, now time.Time) (operator.Card, error) {
-	card, err := cli.ParseFile(e.Card, config.FileMax, authority.ParseMailed[operator.Card])
+	card, err := cli.ParseFile(e.Card, config.FileMax, mail.ParseMailed[operator.Card])
 	switch {
 	case err != nil || card.Check(emm.New()) != nil:
 		return card, errors.Join(err, cli.RefuseWith(
@@ -289,7 +289,7 @@ func (f *regionFile) newConfig(invitation *papers.Invitation, plan *setup.Plan) 
 	c.SetupFile, c.RulesFile = setupName, cmp.Or(f.Rules, c.RulesFile)
 	c.Backup.Target, c.Backup.S3File = f.Backup.Target, f.Backup.S3File
 	c.Directory = config.Directory{
-		File: authority.DirectoryName, Threshold: invitation.Roots.Threshold, RequireCertificates: true,
+		File: mail.DirectoryName, Threshold: invitation.Roots.Threshold, RequireCertificates: true,
 	}
 	for _, k := range invitation.Roots.Keys {
 		c.Directory.Roots = append(c.Directory.Roots,

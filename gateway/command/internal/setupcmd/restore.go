@@ -16,10 +16,10 @@ import (
 
 	"gongji/consensus/raftlog"
 	"gongji/crypto/sm/emm"
-	"gongji/gateway/command/internal/authority"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/kafkacmd"
 	"gongji/gateway/command/internal/keycmd"
+	"gongji/gateway/command/internal/mail"
 	"gongji/gateway/command/internal/nodecmd"
 	"gongji/gateway/config"
 	backups "gongji/gateway/internal/cluster/backup"
@@ -279,8 +279,8 @@ func (s *setupRun) fetchDirectory(ctx context.Context, c config.Config, out *set
 	if found.InForce == nil {
 		return nil
 	}
-	out.Kit.Files[authority.DirectoryName], out.Restored.Directory = found.InForce.Signed(), found.InForce.Version()
-	return s.folder.Write(authority.DirectoryName, found.InForce.Signed())
+	out.Kit.Files[mail.DirectoryName], out.Restored.Directory = found.InForce.Signed(), found.InForce.Version()
+	return s.folder.Write(mail.DirectoryName, found.InForce.Signed())
 }
 
 // clearFolder keeps the folder itself, which may be a mount point, and what no restore has written.

@@ -1,6 +1,5 @@
-package authority
-
-// This file has the files that pass between a region and the federation authority.
+// Package mail has the files that pass between a region and the federation authority.
+package mail
 
 import (
 	"cmp"
