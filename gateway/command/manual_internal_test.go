@@ -54,7 +54,8 @@ func TestTypedCommands(t *testing.T) {
 // replaced by a 1, and the Kafka flags of the first guide by an example.
 func commandLines(text string) [][]string {
 	text = regexp.MustCompile(`\\\n\s*`).ReplaceAllString(text, "")
-	text = strings.NewReplacer("$kafka", "--brokers kafka:9093", "$make", "--make", "$authority", "--keys a").Replace(text)
+	text = strings.NewReplacer("$kafka", "--brokers kafka:9093", "$make", "--make", "$authority", "--keys a",
+		"$beijing", "--url https://bj1.example:18000 --key app").Replace(text)
 	text = regexp.MustCompile(`\$\([^)]*\)`).ReplaceAllString(text, "1")
 	call := regexp.MustCompile(`(?m)(?:^|[;({])\s*(?:\./)?gateway ([^|;&<>)\n]*)`)
 	var lines [][]string

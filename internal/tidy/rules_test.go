@@ -54,7 +54,6 @@ func cleanTree() map[string]string {
 		"crypto/guide.zh-CN.md": chinesePage,
 		"docs/threat-model.md":  "shown by `TestPlain`, see [d](compliance.md)\n",
 		"docs/compliance.md":    "shown by `TestPlain`\n",
-		"docs/old.md":           "# Moved\n\nSee [d](compliance.md).\n",
 		"gateway/main.go": "// Command gateway serves.\npackage main\n\nimport _ " +
 			"\"gongji/gateway/node\"\n",
 		"gateway/node/node.go":               fileWithImport("node", "gongji/consensus/raftlog"),

@@ -96,9 +96,10 @@ func (g *guide) take(words string) *example {
 var (
 	// longWord matches fingerprints, keys and IDs, which differ between runs if they have a digit.
 	longWord = regexp.MustCompile(`[\w/+=.:#-]{16,}`)
-	// varying matches dates, times, the leader and the positions in its log. Amounts, counts and codes must not change.
+	// varying matches dates, times, the leader, its log and lists of nodes. Amounts, counts and codes must not change.
 	varying = regexp.MustCompile(
-		`\d{4}-\d\d(-\d\d)?|\d\d:\d\d:\d\d|(leader|主节点): .*(term|任期) \d+|(lag|滞后) .*(entry|条目) \d+`)
+		`\d{4}-\d\d(-\d\d)?|\d\d:\d\d:\d\d|(leader|主节点): .*(term|任期) \d+|(lag|滞后) .*(entry|条目) \d+|` +
+			`(bj\d\.example(, |，|、)?)+`)
 )
 
 func maskVarying(line string) string {

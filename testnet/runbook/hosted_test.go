@@ -100,7 +100,7 @@ func (c *country) abandonSetup(r *province) string {
 	first := r.nodes[0]
 	c.admit(r, "abandoned/", first.run("gateway region create region.yaml --dir abandoned"))
 	first.run("mv " + c.path("safe", r.code) + " abandoned/safe")
-	out := c.office.run(r.localize(c.page("Start again").blocks(1)[0]), c.agree())
+	out := c.office.run(r.localize(readSection(c.t, setupPage, "Start again").blocks(1)[0]), c.agree())
 	first.receive(c.office, r.code+".invite")
 	return find(c.t, fingerprintOf, out)
 }

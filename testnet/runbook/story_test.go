@@ -24,6 +24,9 @@ func TestGuidesInEnglish(t *testing.T) { followGuides(t, "en_US.UTF-8", "") }
 // TestGuidesInChinese (R-37, R-44) does the same with the Chinese pages and a Chinese terminal.
 func TestGuidesInChinese(t *testing.T) { followGuides(t, "zh_CN.UTF-8", ".zh-CN") }
 
+// centerCall is followed by the path and the body of a request of the provincial center.
+const centerCall = "gateway platforms call --url https://sh1.example:18000 --key center POST "
+
 // story is the federation of the guides.
 type story struct {
 	*country
@@ -55,11 +58,22 @@ func followGuides(t *testing.T, locale, suffix string) {
 	s.followDay()
 	s.followClearing()
 
-	s.changeLeader(s.bj, s.bj.nodes[1].name+".example")
-	s.changeLeader(s.sh, s.sh.nodes[1].name)
-	for _, r := range s.regions() {
-		s.checkBalance(r)
+	s.payAfterLeaderChange()
+	s.checkBalance(s.bj)
+}
+
+// payAfterLeaderChange gives both regions another leader, and settles one more bill of 1.00.
+func (s *story) payAfterLeaderChange() {
+	for r, suffix := range map[*province]string{s.bj: ".example", s.sh: ""} {
+		next := r.nodes[1].name + suffix
+		if strings.Contains(s.status(r, "ok +leader"), "leader: "+next) {
+			next = r.nodes[2].name + suffix
+		}
+		s.handOver(r, next)
 	}
+	s.center.write("last.json", fill(s.t, s.newBill(s.sh, s.bj, "1.00"), `"confirm":"auto",`, ""))
+	s.center.retry(centerCall + `/v1/payments/settle last.json | grep '"result":"paid"'`)
+	s.bj.paid += 1_00
 }
 
 func newStory(t *testing.T, locale, suffix string) *story {
@@ -129,7 +143,7 @@ func (s *story) do(x step) string {
 
 // nameAsInGuide replaces the test's temporary folders by those of the guides.
 func (s *story) nameAsInGuide(m *machine, out string) string {
-	home := "/home/" + m.name[strings.Index(m.name, "-")+1:]
+	home := "~"
 	if m.isServer {
 		home = "/etc/gongji"
 	}

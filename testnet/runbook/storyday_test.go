@@ -44,8 +44,7 @@ func (s *story) followDay() {
 func (s *story) delayRefund(payment string) string {
 	s.stopDatabase(s.bj)
 	s.center.write("refund.json", `{"request_id": "R0004", "amount": "30.00", "reason": "drug returned"}`)
-	s.center.write("refund.sh", "gateway platforms call --url https://sh1.example:18000 --key center POST /v1/payments/"+
-		payment+"/refunds refund.json")
+	s.center.write("refund.sh", centerCall+"/v1/payments/"+payment+"/refunds refund.json")
 	id := find(s.t, `r-310000-[\w-]+`, s.center.run(". ./refund.sh"))
 	s.moveClock(refundDelay)
 	return id

@@ -31,7 +31,7 @@ func (s *story) takePicture(m *machine, name, page, element string) {
 	defer stop()
 	tab, closeTab := chromedp.NewContext(browser)
 	defer closeTab()
-	must(s.t, chromedp.Do(tab, chromedp.EmulateViewport(1200, 760),
+	must(s.t, chromedp.Do(tab, chromedp.EmulateViewport(1200, 960),
 		chromedp.Navigate(find(s.t, `https://\S+#code=\S+`, out))))
 	// A search needs a reason.
 	script := fmt.Sprintf(`(async $ => {

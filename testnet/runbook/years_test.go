@@ -276,6 +276,12 @@ func (c *country) replaceNode(r *province) {
 // changeLeader hands a region's leadership to a node, and pays between the regions.
 func (c *country) changeLeader(r *province, to string) {
 	c.t.Helper()
+	c.handOver(r, to)
+	c.payBothWays()
+}
+
+func (c *country) handOver(r *province, to string) {
+	c.t.Helper()
 	await(c.t, "another leader", func() error {
 		leader := find(c.t, `ok +leader +leader: ([\w.]+)`, c.status(r, `ok +leader`))
 		if leader == to {
@@ -285,7 +291,6 @@ func (c *country) changeLeader(r *province, to string) {
 		return fmt.Errorf("%s leads: %w", leader, err)
 	})
 	c.awaitLinks()
-	c.payBothWays()
 }
 
 // keepFirstRecords sets the first backup and the first evidence aside, and returns the function that verifies them.

@@ -2,7 +2,7 @@
 
 package recovery_test
 
-// This file is the platform of the random test in bills_test.go. It follows the checklist in docs/platforms.md, and
+// This file is the platform of the random test in bills_test.go. It follows docs/guides/hospital.md, and
 // knows only its own requests and their responses.
 
 import (
