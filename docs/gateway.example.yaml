@@ -149,24 +149,24 @@ adapter:                    # The system that keeps the accounts (docs/connect.m
     connection_file: ""     # Contains the connection string. Must be readable only by its owner.
     schema: gongji          # The schema of the adapter's own tables.
     connections: 16         # Maximum connections from each node. Above 16, it also allows more concurrent holds.
-    timeout: 5s             # Timeout for one statement.
+    timeout: 5s             # Timeout for one query.
     take_at: hold           # When the account is debited: hold, or capture (a weaker guarantee).
-    account: ""             # The region's SQL statement that finds an account.
-    take: ""                # The region's SQL statement that debits an account.
-    give: ""                # The region's SQL statement that returns money to an account.
-    premium_paid: ""        # The region's SQL statement that finds a paid premium. If empty, mandates are rejected.
-    pay_premium: ""         # The region's SQL statement that registers a premium. Set it together with premium_paid.
+    account: ""             # The region's SQL query that finds an account.
+    take: ""                # The region's SQL query that debits an account.
+    give: ""                # The region's SQL query that returns money to an account.
+    premium_paid: ""        # The region's SQL query that finds a paid premium. If empty, mandates are rejected.
+    pay_premium: ""         # The region's SQL query that registers a premium. Set it together with premium_paid.
   mysql:                    # Accounts in MySQL or MariaDB (docs/core-sql.md#connect-mysql-or-mariadb).
     connection_file: ""     # Contains one connection string for each server. Must be readable only by its owner.
     schema: gongji          # The database of the adapter's own tables.
     connections: 16         # Maximum connections from each node. Above 16, it also allows more concurrent holds.
-    timeout: 5s             # Timeout for one statement.
+    timeout: 5s             # Timeout for one query.
     take_at: hold           # When the account is debited: hold, or capture (a weaker guarantee).
-    account: ""             # The region's SQL statement that finds an account.
-    take: []                # At most 8 SQL statements that debit an account. The last one returns the new balance.
-    give: []                # The region's SQL statements that return money to an account, in the same form as take.
-    premium_paid: ""        # The region's SQL statement that finds a paid premium. If empty, mandates are rejected.
-    pay_premium: []         # The region's SQL statements that register a premium. Set them together with premium_paid.
+    account: ""             # The region's SQL query that finds an account.
+    take: []                # At most 8 SQL queries that debit an account. The last one returns the new balance.
+    give: []                # The region's SQL queries that return money to an account, in the same form as take.
+    premium_paid: ""        # The region's SQL query that finds a paid premium. If empty, mandates are rejected.
+    pay_premium: []         # The region's SQL queries that register a premium. Set them together with premium_paid.
 
 api_tls:                    # TLS for the platform API. The files are reloaded when they change.
   cert_file: ""             # The server's certificate.

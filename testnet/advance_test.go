@@ -357,7 +357,7 @@ func TestNextMonthInBrowser(t *testing.T) {
 	b.see("#statement", year+"-01 清算单", "待付款", "¥360.00")
 	b.takeDemoPictures("month")
 	b.click("#language")
-	b.see("#calendar", "Next month", "Closed days", "Beijing owes", "Clearing statement for "+year+"-01")
+	b.see("#calendar", "Next month", "Closed days", "Beijing owes", "Clearing report for "+year+"-01")
 	b.click("#new-bill")
 	pay()
 	b.click("#tab-statement")

@@ -185,7 +185,7 @@ func (t *tx) tryWithoutAccount(ctx context.Context, form sqlcore.StatementForm, 
 	case err == nil || isTransient(err):
 		return "", err
 	}
-	return fmt.Sprintf("fails in statement %d: %s", i+1, explainStatementError(err)), nil
+	return fmt.Sprintf("fails in query %d: %s", i+1, explainStatementError(err)), nil
 }
 
 // explainStatementError adds the server's message only for errors of syntax, names and privileges, because other
@@ -198,7 +198,7 @@ func explainStatementError(err error) string {
 	case isState(err, "3D"):
 		return "the connection names no database: add its name after the slash / 连接串未指定数据库：请在斜杠后写上库名"
 	case ok && (isState(err, "42") || isState(err, "21")):
-		return e.Error() + ": correct the statement / 请修改该语句"
+		return e.Error() + ": correct the query / 请修改该语句"
 	}
 	return describeError(err)
 }

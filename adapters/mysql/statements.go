@@ -129,11 +129,11 @@ func (s statement) checkSyntax() string {
 	case s.forbidden == "?":
 		return "contains ?: name the parameters $1, $2 and so on / 含有 ?：请用 $1、$2 等表示参数"
 	case s.forbidden == ";":
-		return "has several statements in one text: write them as a list / 一段文本中有多条语句：请写成列表"
+		return "has several queries in one text: write them as a list / 一段文本中有多条语句：请写成列表"
 	case s.forbidden != "":
 		return "contains an executable comment: write its SQL directly / 含有可执行注释：请直接写出其中的 SQL"
 	case s.verb() == "":
-		return "may only use SELECT, INSERT, UPDATE and DELETE, because other statements can commit the transaction / " +
+		return "may only use SELECT, INSERT, UPDATE and DELETE, because other queries can commit the transaction / " +
 			"只能使用 SELECT、INSERT、UPDATE 和 DELETE，因为其他语句可能提交事务"
 	case s.writes() && slices.Contains(s.topWords, "ignore"):
 		return "uses IGNORE, which stores truncated values: remove it / 使用了 IGNORE，可能写入被截断的值：请删除"

@@ -40,7 +40,7 @@ func TestFormOfStatementsIsChecked(t *testing.T) {
 		{nil, "must end with a SELECT"},
 		{[]string{update}, "must end with a SELECT"},
 		{[]string{read}, "changes nothing"},
-		{[]string{update + "; " + read}, "several statements"},
+		{[]string{update + "; " + read}, "several queries"},
 		{[]string{update, "COMMIT", read}, "can commit"},
 		{[]string{update, "", read}, "can commit"},
 		{[]string{"CALL take($1, $2)", read}, "can commit"},

@@ -178,8 +178,8 @@ func TestWrongStatementIsExplainedAtStart(t *testing.T) {
 	t.Parallel()
 	onEachServer(t, func(t *testing.T, r *region) {
 		for _, c := range [][3]string{
-			{"certno =", "number =", "account fails in statement 1: Error 1054"},
-			{"SET balc", "SETT balc", "take fails in statement 1: Error 1064"},
+			{"certno =", "number =", "account fails in query 1: Error 1054"},
+			{"SET balc", "SETT balc", "take fails in query 1: Error 1064"},
 			{"INTO flow", "INTO missing", "grant the gateway's user"},
 			{"stas AS status", "stas", "returns no column status"},
 			{"FLOOR(balc * 100)", "balc", "integer amount in fen"},

@@ -111,7 +111,7 @@ func (t *tx) sendAlone(ctx context.Context, text string) error {
 	return err
 }
 
-var errCannotUndo = bilingual.Errorf("a statement in adapter.mysql has changed a non-transactional table through a "+
+var errCannotUndo = bilingual.Errorf("a query in adapter.mysql has changed a non-transactional table through a "+
 	"view or a trigger, and the rollback could not undo that: convert the table to InnoDB, check its last changes, and "+
 	"restart the nodes", "语句经视图或触发器修改了非事务表，无法回滚：请将该表改为 InnoDB，核对其最近的变更，然后重启节点")
 

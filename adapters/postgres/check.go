@@ -194,7 +194,7 @@ func checkForm(form sqlcore.StatementForm, d *pgconn.StatementDescription) []str
 		if field == sqlcore.FieldAccount {
 			add("returns no column %s: name the column, as in SELECT … AS %s", c, c)
 		} else {
-			add("returns no column %s: end the statement with RETURNING … AS %s to return the new balance in fen", c, c)
+			add("returns no column %s: end the query with RETURNING … AS %s to return the new balance in fen", c, c)
 		}
 	}
 	return all

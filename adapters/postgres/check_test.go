@@ -40,7 +40,7 @@ func TestWrongStatements(t *testing.T) { //nolint:tparallel // the accounts are 
 			func(s *postgres.Statements) {
 				s.Give = "UPDATE insured SET balc = balc + $2::bigint / 100.0 WHERE psn_no = $1"
 			},
-			"end the statement with RETURNING … AS balance",
+			"end the query with RETURNING … AS balance",
 		},
 		"everybody": {
 			func(s *postgres.Statements) {

@@ -35,7 +35,7 @@ func (t *tx) encodeStatement(sql string) (string, error) {
 	}
 	encoded, err := simplifiedchinese.GB18030.NewEncoder().String(sql)
 	if err != nil {
-		return "", fmt.Errorf("encoding a statement in GBK: %w", err)
+		return "", fmt.Errorf("encoding a query in GBK: %w", err)
 	}
 	return encoded, nil
 }
@@ -52,7 +52,7 @@ func (t *tx) MatchEncoded(stored string, matches func(string) bool) (bool, error
 	if !t.d.gbk && utf8.RuneCountInString(sql) != len(sql) {
 		return false, &sqlcore.StatementError{
 			Field: sqlcore.FieldAccount,
-			What: "returned a name in GBK, but the statements contain Chinese text in UTF-8: add client_encoding=GBK to " +
+			What: "returned a name in GBK, but the queries contain Chinese text in UTF-8: add client_encoding=GBK to " +
 				"the connection / 数据为 GBK 编码而语句含中文：请在连接串中加入 client_encoding=GBK",
 		}
 	}

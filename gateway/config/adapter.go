@@ -117,7 +117,7 @@ func (s *Statements) UnmarshalMapstructure(value any) error {
 	for i, item := range list {
 		text, isText := item.(string)
 		if !isText || i >= len(s) {
-			return bilingual.Errorf("must be a list of at most %d SQL statements: put each in quotes if it contains a colon",
+			return bilingual.Errorf("must be a list of at most %d SQL queries: put each in quotes if it contains a colon",
 				"应为至多 %d 条 SQL 语句的列表：语句含冒号时请加引号", len(s))
 		}
 		s[i] = text
@@ -180,7 +180,7 @@ func (s Postgres) validateStatements(p *problems, section string) {
 		needed = append(needed, statement{"premium_paid", s.PremiumPaid}, statement{"pay_premium", s.PayPremium})
 	}
 	for _, f := range needed {
-		p.check(f.text != "", key+f.field, "is missing: specify the SQL statement (see docs/core-sql.md)")
+		p.check(f.text != "", key+f.field, "is missing: specify the SQL query (see docs/core-sql.md)")
 		p.check(len(f.text) <= statementMax, key+f.field, "must be at most %d bytes long", statementMax)
 	}
 }

@@ -125,7 +125,7 @@ func TestBankCommands(t *testing.T) {
 	bj.want("nothing new.*1 were matched before", "clearing match", match...)
 	bj.want("(?s)Paid: ¥1234.50.*Wait for the payee.*bank entries.*=B1.*balances", "clearing show --all")
 	bj.want("Wait for the payee.*\n\n.*own transfers\n.*\n"+reference+".*\n\n.*\nAdd --all.*\n$", "clearing show")
-	bj.want("statement of", "clearing export --out", path("month.csv"))
+	bj.want("clearing report of", "clearing export --out", path("month.csv"))
 	wantFile("month.csv", ",'=B1,"+nameAccount(shanghai)+"\t,"+reference+",0.00,1234.50\r\n")
 
 	bj.want("--reason", "clearing reverse "+reference)

@@ -74,7 +74,7 @@ func TestClearingCommands(t *testing.T) {
 		if name == "m.csv" {
 			line += " --movements --peer 310000"
 		}
-		say(bj, "statement of|rows 1, sum -1234.50", line, "--out", file)
+		say(bj, "clearing report of|rows 1, sum -1234.50", line, "--out", file)
 		if data, err := os.ReadFile(file); err != nil || !regexp.MustCompile(want).Match(data) {
 			t.Errorf("%s: %v: %q", name, err, data)
 		}

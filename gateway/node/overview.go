@@ -29,7 +29,7 @@ func (n *Node) registerCoreFault() error {
 	set := telemetry.NewMetricSet(n.registry)
 	set.GaugeFunc("gongji_core_fault",
 		"On the leader: 1 while the probe finds that the core system cannot debit accounts. A database may be a standby "+
-			"or read-only, lack its synchronous standby, or have a problem with tables, privileges or SQL statements.",
+			"or read-only, lack its synchronous standby, or have a problem with tables, privileges or SQL queries.",
 		func() float64 {
 			if n.hasCoreFault() {
 				return 1

@@ -124,5 +124,5 @@ func (d *drill) lockCore(ctx context.Context, s *Step) (string, error) {
 	if err == nil && waiting == 0 {
 		err = errNoEffect
 	}
-	return fmt.Sprintf("%d statements waited for the lock", waiting), err
+	return fmt.Sprintf("%d queries waited for the lock", waiting), err
 }

@@ -179,8 +179,8 @@ func (p *checkRun) checkClearing() {
 func (p *checkRun) checkDay(c *regionClearing, key pairDay, d *dayBooks) {
 	if !d.Signed {
 		if d.entries > 0 && key.day < formatDay(p.now) && !slices.Contains(c.uncleared[key.peer].Days, key.day) {
-			p.report.addFailure(Clearing, "%s: day %s with %s is not signed and is missing from the statement", c.Code,
-				key.day, key.peer)
+			p.report.addFailure(Clearing, "%s: day %s with %s is not signed and is missing from the clearing report",
+				c.Code, key.day, key.peer)
 		}
 		return
 	}
@@ -313,7 +313,8 @@ func (p *checkRun) checkUncleared(c *regionClearing) {
 	}
 	for peer, t := range missing {
 		if t != (client.AuditTotals{}) {
-			p.report.addFailure(Clearing, "%s: the uncleared amount with %s in the statement is wrong by %+v", c.Code, peer, t)
+			p.report.addFailure(Clearing, "%s: the uncleared amount with %s in the clearing report is wrong by %+v",
+				c.Code, peer, t)
 		}
 	}
 }

@@ -308,7 +308,7 @@ func TestDebtsAreClearedOnce(t *testing.T) {
 			c.sides[home].round.Transfers.Payable++
 		}},
 		{"transfer asks for more", "differ from its lines", func(c *cleared) { c.sides[home].round.Transfers.Payable++ }},
-		{"not listed", "in the statement", func(c *cleared) { c.unclear(false); c.raiseLate("2026-11", true) }},
+		{"not listed", "in the clearing report", func(c *cleared) { c.unclear(false); c.raiseLate("2026-11", true) }},
 		{"listed without an alarm", late, func(c *cleared) { c.unclear(true) }},
 		{"listed with an alarm", "", func(c *cleared) { c.unclear(true); c.raiseLate("2026-11", true) }},
 		{"alarm is resolved", late, func(c *cleared) { c.unclear(true); c.raiseLate("2026-11", false) }},
@@ -324,7 +324,7 @@ func TestDebtsAreClearedOnce(t *testing.T) {
 			s := c.sides[origin]
 			s.day.Signed, s.day.Day, s.entry.Day = false, "2027-01-20", "2027-01-20"
 		}},
-		{"open day is not listed", "missing from the statement", func(c *cleared) {
+		{"open day is not listed", "missing from the clearing report", func(c *cleared) {
 			c.unclear(false)
 			c.sides[origin].day.Signed = false
 		}},

@@ -59,7 +59,7 @@ func (s *Server) serveClearing(w http.ResponseWriter, q *http.Request) {
 			data, err = s.download(q.Context(), r.Nodes[i].Admin+"/admin/v1/clearing?detail")
 		}
 		if err != nil {
-			refuse(w, http.StatusBadGateway, "The clearing statement of "+r.Code+" is unavailable. Start its nodes.",
+			refuse(w, http.StatusBadGateway, "The clearing report of "+r.Code+" is unavailable. Start its nodes.",
 				"无法读取 "+r.Code+" 的清算单，请启动其节点。")
 			return
 		}

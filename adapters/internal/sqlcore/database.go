@@ -123,10 +123,10 @@ type Fault struct {
 }
 
 // TimedOut explains the errors of statements that took too long.
-const TimedOut = "a statement timed out: look for a lock or a missing index / 语句超时：请检查锁或缺失的索引"
+const TimedOut = "a query timed out: look for a lock or a missing index / 语句超时：请检查锁或缺失的索引"
 
 // GrantPrivileges is the advice for a statement that the gateway's user may not run.
-const GrantPrivileges = "grant the gateway's user the privileges that the statement needs / 请授予网关用户该语句所需的权限"
+const GrantPrivileges = "grant the gateway's user the privileges that the query needs / 请授予网关用户该语句所需的权限"
 
 // ErrRetry means that something else was quicker, and the transaction restarts.
 var ErrRetry = errors.New("the account or the connection changed during the transaction")

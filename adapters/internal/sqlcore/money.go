@@ -22,7 +22,7 @@ type transfer struct {
 }
 
 // errNone means that the statement found no account, or none with enough money.
-var errNone = errors.New("the statement changed no account")
+var errNone = errors.New("the query changed no account")
 
 // ChangedSeveralRows describes a statement that changed more than one account.
 const ChangedSeveralRows = "changed more than one row: its WHERE must select exactly one account / " +
@@ -65,7 +65,7 @@ func (t *tx) withSavepoint(ctx context.Context, do func() error) error {
 		return nil
 	}
 	if failed := t.Undo(ctx, name); failed != nil {
-		return fmt.Errorf("rolling back a statement: %w", failed) // not err, which a caller may take for a refusal
+		return fmt.Errorf("rolling back a query: %w", failed) // not err, which a caller may take for a refusal
 	}
 	return err
 }
@@ -243,7 +243,7 @@ func (t *tx) testStatements(ctx context.Context, h *holdRow, p adapters.Person, 
 		return nil
 	}
 	if errors.Is(err, errNone) {
-		err = &StatementError{FieldGive, "found no account for returning the money that the take statement debited: " +
+		err = &StatementError{FieldGive, "found no account for returning the money that the take query debited: " +
 			"check its WHERE / 无法退回刚扣除的金额：请检查 WHERE 条件"}
 	}
 	if wrong, ok := errors.AsType[*StatementError](err); ok {

@@ -207,7 +207,7 @@ func (t *tx) storePremium(ctx context.Context, a *act, p premium) error {
 	}
 	if err == nil && !paid {
 		return &StatementError{FieldPayPremium, "did not write exactly one row that premium_paid finds: correct the " +
-			"two statements / 未恰好写入一行可由 premium_paid 查到的记录：请修改这两条语句"}
+			"two queries / 未恰好写入一行可由 premium_paid 查到的记录：请修改这两条语句"}
 	}
 	return err
 }

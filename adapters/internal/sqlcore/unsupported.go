@@ -23,7 +23,7 @@ func (e *SQLError) Unwrap() error { return e.Cause }
 
 // ExplainUnsupported returns a setup error. It does not wrap the cause, which would then be reduced to its code.
 func (e *SQLError) ExplainUnsupported(setup error) error {
-	return bilingual.Errorf("%w rejected the adapter's statement %q with %q: this server is not supported, so use one "+
+	return bilingual.Errorf("%w rejected the adapter's query %q with %q: this server is not supported, so use one "+
 		"unsharded PostgreSQL 12 or later, MySQL or MariaDB, or connect over HTTP",
 		"不支持该服务器，请使用单个未分片的 PostgreSQL 12 及以上版本、MySQL 或 MariaDB，或通过 HTTP 接入",
 		setup, strings.Join(strings.Fields(e.SQL), " "), e.Error())

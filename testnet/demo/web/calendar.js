@@ -81,7 +81,7 @@ function drawStatements(statements) {
     h(
       "div",
       { id: "statement" },
-      h("h3", {}, t(`${month} 清算单`, `Clearing statement for ${month}`)),
+      h("h3", {}, t(`${month} 清算单`, `Clearing report for ${month}`)),
       h(
         "small",
         {},

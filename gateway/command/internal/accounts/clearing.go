@@ -22,7 +22,7 @@ import (
 // ClearingCommands are the commands about the monthly clearing.
 type ClearingCommands struct {
 	Show     clearingShow     `cmd:"" help:"Show what is owed and paid for a month, and the next step."`
-	Export   clearingExport   `cmd:"" help:"Export a month's signed statement, or its movements."`
+	Export   clearingExport   `cmd:"" help:"Export a month's signed clearing report, or its movements."`
 	Instruct clearingInstruct `cmd:"" help:"Write the next payment list, or else a copy of the unpaid orders."`
 	Match    clearingMatch    `cmd:"" help:"Match a bank statement with this region's transfers (dual control)."`
 	Assign   clearingAssign   `cmd:"" help:"Say what open bank entries are, or cancel orders (dual control)."`
@@ -122,7 +122,7 @@ func (c *clearingExport) Run(ctx context.Context, p *cli.Program) error {
 	if err = errors.Join(write(f), f.Close()); err != nil {
 		return errors.Join(err, os.Remove(c.Out))
 	}
-	return p.Print("%s: statement of %s for %s\n", c.Out, s.Region, s.Month)
+	return p.Print("%s: clearing report of %s for %s\n", c.Out, s.Region, s.Month)
 }
 
 // createOutput creates a file that must not exist.

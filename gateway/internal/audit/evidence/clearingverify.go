@@ -184,7 +184,7 @@ func (x *clearingCheck) checkDay(d *Day, closed *ledger.ClosedDay) error {
 	switch {
 	case len(d.Rounds) > 0:
 		x.sayOwnWord("the day %s with %s is cleared in %q. The rest of that chain is in the export of the clearing "+
-			"statement", "%s 与 %s 的业务日已在 %q 中清算，其余环节见清算单的导出文件", closed.Day, x.findPeer(closed), d.Rounds)
+			"report", "%s 与 %s 的业务日已在 %q 中清算，其余环节见清算单的导出文件", closed.Day, x.findPeer(closed), d.Rounds)
 	case d.Settlement == 0:
 		x.sayOwnWord("the day %s with %s is not cleared yet", "%s 与 %s 的业务日尚未清算", closed.Day, x.findPeer(closed))
 	}

@@ -61,8 +61,8 @@ var clearingKinds = []Kind{
 			"This region's extract of the settlement does not agree with its signed days.",
 			"该结算单中本统筹区的明细与已签署的业务日不符。"),
 		Action: say(
-			"Do not pay this region's transfer. Export the statement, which has the signed proof, and send it to "+
-				"the federation authority. When the difference is resolved, run gateway clearing accept.",
+			"Do not pay this region's transfer. Export the clearing report, which has the signed proof, and send it "+
+				"to the federation authority. When the difference is resolved, run gateway clearing accept.",
 			"请勿支付本统筹区的划款。导出清算单（含签名证据）并报告联盟办公室。差异处理完毕后执行 gateway clearing accept。"),
 	},
 	{
@@ -71,7 +71,8 @@ var clearingKinds = []Kind{
 		ID:    say("settlement", "结算单"),
 		Cause: say("The center has signed two different chains of settlements.", "清算中心签署了两条不同的结算链。"),
 		Action: say(
-			"Export the statement, which has the signed proof, and send it to the federation authority before you pay.",
+			"Export the clearing report, which has the signed proof, and send it to the federation authority before "+
+				"you pay.",
 			"付款前请导出清算单（含签名证据）并报告联盟办公室。"),
 	},
 	{
@@ -94,7 +95,7 @@ var clearingKinds = []Kind{
 			"某笔银行流水待处理，或者某笔划款未付足、多付、指令超额或可能被退回。"),
 		Action: say(
 			"Ask the bank what each open entry is, and record that on the Money page or with gateway clearing assign. "+
-				"Have any rest paid or excess returned, and match the next statement.",
+				"Have any rest paid or excess returned, and match the next bank statement.",
 			"请向银行核实每笔待处理流水，并在“资金”页面或用 gateway clearing assign 登记。如有差额，请补足或退回，再匹配下一份对账单。"),
 	},
 	{

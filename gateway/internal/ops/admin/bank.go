@@ -204,7 +204,7 @@ func (s *Server) reverseMatch(w http.ResponseWriter, q *http.Request) (*change, 
 	}
 	decides := func(s ledger.BankStep) bool { return s.Freed > 0 || s.Kind == admin.AsOther }
 	if in.OnlyUndo && slices.ContainsFunc(c.Steps, decides) {
-		return nil, refuseWith(code.WrongState, "This has already been undone. Read the clearing statement again.",
+		return nil, refuseWith(code.WrongState, "This has already been undone. Read the clearing report again.",
 			"该项已被冲正。请重新查看清算单。")
 	}
 	return &change{event: "match_reversed", object: in.ID, command: c, request: in}, nil

@@ -110,7 +110,7 @@ func TestTrailLeadsToTheBankEntry(t *testing.T) {
 				`350100 confirms that it has paid`, `110000 confirms that it has received`,
 				`only the word of 350100: the bank entry "OUT-1"`)
 		} else {
-			want = append(want, x.Round, "in the export of the clearing statement")
+			want = append(want, x.Round, "in the export of the clearing report")
 		}
 		wantProven(w, fuzhou, firstPayment, want...)
 		if data := exportBundle(w, xiamen, firstPayment); strings.Contains(string(data), "clearing") {
