@@ -18,13 +18,13 @@ var coveredElsewhere = map[string]string{
 	"install.md": ".ci/packages",
 	"alarms.md":  ".ci/monitoring, which sets up Prometheus and Grafana",
 
+	"upgrade.md, Upgrading from 0.5.0":                     "a list of other procedures",
 	"earlier-releases.md, Upgrading from 0.4.0":            "TestUpgradeProcedures, and the setup's own use of --remember",
 	"earlier-releases.md, Hosted regions with a shared CA": "TestProvince of package host",
 
 	"clearing.md, Irregular items": "TestClearingRunbook",
 
-	"directory.md, Invite and admit a region": "TestInvitationsAreChecked and TestAdmissionCreatesKafkaLogin",
-	"directory.md, Exceptions":                "TestRenewalExceptions and TestRenewalFromFile, which forge requests",
+	"directory.md, Exceptions": "TestRenewalExceptions and TestRenewalFromFile, which forge requests",
 
 	"connect.md, Try the example core system":         "TestConnect",
 	"connect.md, Check your own system":               "TestConnect, with the example core system",

@@ -13,7 +13,7 @@ import (
 
 // investigateDivergence finds the payment that a stopped node has recorded wrongly, and replaces that node.
 func (f *federation) investigateDivergence() {
-	page := readSection(f.t, "operations/nodes.md", "A node stopped: its state differs from the majority's")
+	page := readSection(f.t, "reference/alarms.md", "Recovery after a restore")
 	r, odd := f.beijing, f.beijing.nodes[2]
 	f.stopNodes(odd)
 	f.awaitOutput(operator, "gateway status", `ok +link`)

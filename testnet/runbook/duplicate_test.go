@@ -18,7 +18,7 @@ func (f *federation) importTwoForms() {
 // resolveDuplicate closes the older form's account, which leaves the other one its money.
 func (f *federation) resolveDuplicate() {
 	f.t.Helper()
-	r, page := f.shanghai, readSection(f.t, "operations/earlier-releases.md", "Duplicate people")
+	r, page := f.shanghai, readSection(f.t, "reference/alarms.md", "Links, members and keys")
 	f.logIn(r, secondOperator)
 	list := f.as(operator, r.nodes[0], page.command("alarms list"))
 	out := f.retry("", "{ "+list+" || true; } | grep person_duplicate")

@@ -188,7 +188,7 @@ func (f *federation) payWithNextLeader() {
 func (f *federation) resolveDifferences(day string) {
 	f.passMidnight(f.today())
 	f.logIn(f.beijing, secondOperator)
-	page := f.page("reconcile.md", "Resolve a difference manually")
+	page := f.page("reconcile.md", "Differences")
 	closeDay := page.command("reconcile close") + " --day " + day
 	listed := f.awaitOutput(operator, closeDay, `(?s)differing.*`)
 	var ids []string
