@@ -113,6 +113,7 @@ func TestStatusAsksBeforeTheRegionsWarn(t *testing.T) {
 	o.ahead = 31 * officeDay
 	o.mustRefuse(o.status, "FAIL +renewal.*has waited 30 days", "gateway office renew")
 	o.must(o.renew)
+	o.mustRefuse(o.status, "FAIL +renewal.*has waited 30 days") // A draft does not help the region.
 	o.publish()
 	o.must(o.status)
 	if o.listed(next).ID == "" {

@@ -198,7 +198,9 @@ func (c *officeSign) Run(ctx context.Context, p *cli.Program) error {
 	if unread != nil {
 		return unread
 	}
-	sign := dirSign{File: c.Path(draftName), Roots: c.Path(mail.RootsName), Previous: c.PreviousFile(), Out: c.Path(signedName)}
+	sign := dirSign{
+		File: c.Path(draftName), Roots: c.Path(mail.RootsName), Previous: c.PreviousFile(), Out: c.Path(signedName),
+	}
 	sign.summarize = func(before, after federation.DirectoryData) error { return r.summarize(p, before, after) }
 	sign.unlock, sign.allFollow = c.UnlockRing, r.allFollowRoots()
 	switch begun, err := c.hasSignedDraft(); {

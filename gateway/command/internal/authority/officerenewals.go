@@ -45,7 +45,7 @@ type renewals struct {
 
 	exceptions []finding.Finding
 	events     []officeEvent
-	isOverdue  bool // An added request is older than requestWaitMax.
+	isOverdue  bool // A routine request is older than requestWaitMax, and not published.
 }
 
 // renewal is a stored request. csr is nil if it is malformed.
@@ -253,7 +253,10 @@ func (r *renewals) sortOut(m *federation.Member) ([]renewal, error) {
 		}
 		if isException {
 			r.except(q, why)
-		} else if !drafted || isLate {
+			continue
+		}
+		r.isOverdue = r.isOverdue || r.now.Sub(q.paper.Body.Made) > requestWaitMax
+		if !drafted || isLate {
 			due = append(due, q)
 		}
 	}
@@ -288,7 +291,8 @@ func (r *renewals) apply(d *federation.DirectoryData) error {
 					"请致电该统筹区，然后执行 gateway office renew --fingerprint FP --not-before 0s。"))
 		} else if r.certify != nil && r.room < 0 {
 			r.except(q, finding.Warn("the directory is full, so a renewal waits", "目录已满，换发推迟").
-				Fix("A later renewal adds it, when replaced keys have expired.", "被替换的密钥过期后，下一次续期会处理。"))
+				Fix("Publish, and renew again. If it is still full, wait until replaced keys have expired.",
+					"请先发布，再次续期。如果仍然已满，请等被替换的密钥过期。"))
 		} else if err := r.add(d, q, start); err != nil {
 			r.except(q, finding.Fail("the new keys cannot be listed", "无法列入新密钥").Fix(err.Error(), err.Error()))
 		}
@@ -331,7 +335,6 @@ func (r *renewals) add(d *federation.DirectoryData, q renewal, start time.Time) 
 	q.member.Keys = alone.Members[0].Keys
 	r.room -= 2 * (len(keys[0].Certificate) + len(keys[1].Certificate)) // more than they take
 	r.note(eventRenewed, q)
-	r.isOverdue = r.isOverdue || r.now.Sub(q.paper.Body.Made) > requestWaitMax
 	return nil
 }
 

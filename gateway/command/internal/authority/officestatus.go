@@ -30,6 +30,8 @@ const (
 	renewBefore    = federation.ExpiryWarning + 14*oneDay
 	requestWaitMax = 30 * oneDay
 
+	listUrgent = 2 * oneDay // The regions warn one day before a revocation list is due.
+
 	renewEN = "Run gateway office renew, and then sign and publish."
 	renewZH = "请执行 gateway office renew，然后签名并发布。"
 )
@@ -80,6 +82,10 @@ func (c *officeStatus) Run(ctx context.Context, p *cli.Program, line *kong.Conte
 		out.add("directory", finding.Fail("no directory is published yet", "尚未发布目录").
 			Fix("Admit regions, and then sign and publish.", "请接纳统筹区，然后签名并发布。"))
 	} else {
+		if r.live.Version() >= d.Version { // The folder has the version, but the regions may not.
+			out.add("directory", finding.Fail("the last version is not completely published", "上一版尚未发布完毕").
+				Fix("Run gateway office publish.", "请执行 gateway office publish。"))
+		}
 		out.add("directory", judgeOfficeEnds(r.live, r.now)...)
 		out.add("keys", judgeKeyEnds(r.live.Members(), r.now)...)
 		err = cmp.Or(err, r.reportRenewals(out, d))
@@ -127,7 +133,7 @@ func judgeOfficeEnds(d *federation.Directory, now time.Time) []finding.Finding {
 		Authorities: d.Data().Authorities, RevocationLists: d.Data().RevocationLists,
 	}) {
 		if e.Kind == trusted.KindList {
-			add(finding.Fail("expiry of the revocation list", "吊销列表的到期日").Fix(renewEN, renewZH), e.Name, e.At)
+			add(judgeListEnd(e.At.Sub(now)), e.Name, e.At)
 		} else if e.At.After(ca.At) {
 			ca = e
 		}
@@ -139,6 +145,18 @@ func judgeOfficeEnds(d *federation.Directory, now time.Time) []finding.Finding {
 			ca.Name, ca.At.AddDate(0, 0, -certificateDays))
 	}
 	return all
+}
+
+// judgeListEnd fails only shortly before the regions warn. An external CA's list may never last longer than a week, and
+// an overdue list blocks nothing.
+func judgeListEnd(left time.Duration) finding.Finding {
+	f := finding.Fail("expiry of the revocation list", "吊销列表的到期日").Fix(
+		"Run gateway office renew, or gateway directory trust --crl with an external CA's list. Then sign and publish.",
+		"请执行 gateway office renew；外部 CA 的列表请用 gateway directory trust --crl 更新。然后签名并发布。")
+	if left > listUrgent {
+		return finding.Warn(f.EN, f.ZH).Fix(f.FixEN, f.FixZH)
+	}
+	return f
 }
 
 // reportRenewals shows what gateway office renew would do, and the vetoes that a draft has not published.
