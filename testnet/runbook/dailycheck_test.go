@@ -2,7 +2,7 @@
 
 package runbook_test
 
-// This file runs the section "The daily check" of docs/rules.md in Beijing.
+// This file runs the notes on grants_ending of docs/reference/alarms.md in Beijing.
 
 import (
 	"fmt"
@@ -33,7 +33,7 @@ func (f *federation) continueDailyCheck() {
 	}
 	f.passMidnight(f.today())
 
-	page := readSection(t, "rules.md", "The daily check")
+	page := readSection(t, "reference/alarms.md", "Payments and holds")
 	as := func(command string) string { return f.as(operator, bj.nodes[0], command) }
 	listed := f.retry("", "("+as(page.command("alarms list"))+" || true) | grep grants_ending")
 	if out, err := f.try("", as("gateway status")); err == nil || !strings.Contains(out, "grants_ending") {

@@ -94,8 +94,8 @@ func (g *guide) take(words string) *example {
 }
 
 var (
-	// longWord matches fingerprints, keys and IDs, which differ between runs if they have a digit.
-	longWord = regexp.MustCompile(`[\w/+=.:#-]{16,}`)
+	// longWord matches fingerprints, keys and IDs, which differ between runs. Account numbers have only digits.
+	longWord = regexp.MustCompile(`[\w/+.#-]{16,}`)
 	// varying matches dates, times, the leader, its log and lists of nodes. Amounts, counts and codes must not change.
 	varying = regexp.MustCompile(
 		`\d{4}-\d\d(-\d\d)?|\d\d:\d\d:\d\d|(leader|主节点): .*(term|任期) \d+|(lag|滞后) .*(entry|条目) \d+|` +
@@ -104,7 +104,7 @@ var (
 
 func maskVarying(line string) string {
 	line = longWord.ReplaceAllStringFunc(line, func(word string) string {
-		if strings.ContainsAny(word, "0123456789") {
+		if strings.ContainsAny(word, "0123456789") && strings.Trim(word, "0123456789") != "" {
 			return "#"
 		}
 		return word
@@ -113,7 +113,7 @@ func maskVarying(line string) string {
 }
 
 // compare returns an error unless the real output has all shown lines, in their order. With -rewrite, the example
-// gets those real lines instead, or the whole output if a line is missing. Delete from that what a reader does not need.
+// gets those real lines instead, or the whole output if a line is missing.
 func (e *example) compare(out string) error {
 	if e.start == 0 {
 		return nil

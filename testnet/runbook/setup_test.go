@@ -2,7 +2,7 @@
 
 package runbook_test
 
-// This file sets regions up with the commands of docs/guides/pilot.md, with each person and each node on a machine of its own.
+// This file sets regions up with the commands of docs/guides/pilot.md. Each person and each node has a machine.
 
 import (
 	"encoding/json"

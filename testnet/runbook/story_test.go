@@ -94,7 +94,7 @@ func (s *story) open(name string) {
 func (s *story) awaitLastingDay() {
 	now := time.Now().In(topology.Beijing())
 	next := time.Date(now.Year(), now.Month(), now.Day()+1, 0, 0, 0, 0, topology.Beijing())
-	if left := next.Sub(now); left < refundDelay+6*time.Minute {
+	if left := next.Sub(now); left < refundDelay+10*time.Minute {
 		<-time.After(left)
 	}
 	s.paidOn = time.Now().In(topology.Beijing())

@@ -34,7 +34,8 @@ func (s *story) followClearing() {
 
 	payee := s.sh.staff[operator]
 	headings, _, _ := strings.Cut(returned, "\n")
-	payee.write("bank-statement.csv", fmt.Sprintf("%s\n%s,S0001,,170.00,9999000000110000,%s\n", headings, s.today(), reference))
+	received := fmt.Sprintf("%s\n%s,S0001,,170.00,9999000000110000,%s\n", headings, s.today(), reference)
+	payee.write("bank-statement.csv", received)
 	s.doByTwo(step{on: payee, words: "clearing match"}, s.sh.staff[secondOperator])
 	s.advance(clearingPause)
 	s.do(step{on: gao, words: "clearing show", until: "."})

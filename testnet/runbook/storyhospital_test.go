@@ -29,12 +29,14 @@ func (s *story) followHospital() {
 		s.do(step{on: s.center, words: "settle bill.json", until: `(?s)"paid".*"200.00".*"60.00"`})
 	}
 	s.bj.paid += 200_00
-	s.do(step{on: s.center, words: "wrong.json", until: `"reversed"`})
+	s.do(step{on: s.center, words: "settle wrong.json", until: `"paid"`})
+	s.do(step{on: s.center, words: "reverse wrong.json", until: `"reversed"`})
 	s.do(step{on: s.center, words: "daily-bills", until: "total,,400.00,200.00"})
 }
 
 // backUpDatabase takes the backup to which Beijing's database returns in the fifth guide.
 func (s *story) backUpDatabase() {
 	s.lostSince = time.Now().In(topology.Beijing()).Format(time.DateTime)
-	s.run("", "pg_basebackup -D "+s.database[s.bj].folder+"/backup --checkpoint=fast --no-sync -d '"+s.bj.core.Postgres+"'")
+	folder := s.database[s.bj].folder + "/backup"
+	s.run("", "pg_basebackup -D "+folder+" --checkpoint=fast --no-sync -d '"+s.bj.core.Postgres+"'")
 }

@@ -18,7 +18,8 @@ var (
 	keyPrompt         = regexp.MustCompile(`^.{0,30}([Pp]assphrase|口令).{0,40}: $`)
 	fingerprintPrompt = regexp.MustCompile(`(, fingerprint|reads to you|, 指纹|读出的指纹): $`)
 	// hidden matches colors, a byte order mark, and a secret that was typed before the program had switched the echo off.
-	hidden = regexp.MustCompile(`\r|\x{feff}|\x1b\[[\d;]*m|` + keyPassphrase + "|" + loginPassphrase + "|" + safePassphrase)
+	hidden = regexp.MustCompile(`\r|\x{feff}|\x1b\[[\d;]*m|` +
+		keyPassphrase + "|" + loginPassphrase + "|" + safePassphrase)
 )
 
 // converse returns what the terminal shows. The person agrees to every question, and types the fingerprints in turn.

@@ -33,7 +33,7 @@ func reportSetup(ctx context.Context, p *cli.Program, folder string) error {
 		}
 	}
 	return errors.Join(err, cli.RefuseWith("this node is still being set up: check that the gateway runs on every node, "+
-		"and see docs/operations/setup.md", "本节点尚在设置中：请确认每个节点都已启动网关，并参阅 docs/operations/setup.md"))
+		"and see docs/guides/pilot.md", "本节点尚在设置中：请确认每个节点都已启动网关，并参阅 docs/guides/pilot.md"))
 }
 
 // PrintWaiting prints what a setup is waiting for, or that the nodes start if next is empty.

@@ -88,8 +88,9 @@ func (k *Keeper) Issue(keyID string, public []byte) (client.PlatformCertificate,
 	switch {
 	case key == nil || key.CertDigest == "" || !isOwner(key, form):
 		return client.PlatformCertificate{}, refuse(code.NotFound,
-			"No platform key with this ID is bound to this request. Register it with gateway platforms register --request.",
-			"没有以此编号绑定该申请的平台密钥。请用 gateway platforms register --request 登记。")
+			"No platform key with this ID is bound to this request. Register it with gateway platforms register --request, "+
+				"and have that approved.",
+			"没有以此编号绑定该申请的平台密钥。请用 gateway platforms register --request 登记，并完成复核。")
 	case !key.Revoked.IsZero() || !key.Until.IsZero() && !now.Before(key.Until):
 		return client.PlatformCertificate{}, refuse(code.WrongState,
 			"The platform key was revoked or has expired. Register a new key.", "该平台密钥已吊销或已过期。请登记新密钥。")

@@ -68,7 +68,7 @@ func TestOnlyFailedLegsAreRefundedAgain(t *testing.T) {
 	})
 }
 
-// TestTopUpIsResentBeforeItsPayment follows "Keep the order" in docs/operations/recovery.md, also while a
+// TestTopUpIsResentBeforeItsPayment follows the order in the notes on recovery_incomplete, also while a
 // peer that has used the same account is not compared.
 func TestTopUpIsResentBeforeItsPayment(t *testing.T) {
 	for _, kind := range []string{restoretest.InBook, restoretest.InPlainCore, restoretest.InCoreWithNotes} {

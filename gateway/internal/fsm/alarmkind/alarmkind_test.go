@@ -141,6 +141,9 @@ func formatPlain(text bilingual.Text) bilingual.Text {
 	for _, c := range slices.Compact(slices.Sorted(slices.Values(command.FindAllString(text.ZH, -1)))) {
 		text.EN, text.ZH = strings.ReplaceAll(text.EN, c, "`"+c+"`"), strings.ReplaceAll(text.ZH, c, "`"+c+"`")
 	}
+	// The entry need not cite its own page.
+	text.EN = strings.TrimSuffix(text.EN, " See docs/reference/alarms.md.")
+	text.ZH = strings.Replace(text.ZH, "，见 docs/reference/alarms.zh-CN.md", "", 1)
 	return bilingual.Text{
 		EN: citedPage.ReplaceAllString(text.EN, " the [guide](../$1)"),
 		ZH: citedPage.ReplaceAllString(text.ZH, "[指南](../$1)"),

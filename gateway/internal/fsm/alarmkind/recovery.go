@@ -15,8 +15,8 @@ var recoveryKinds = []Kind{
 				"该时段内对支付、退费和授权的响应可能有误。"),
 		Action: say(
 			"Ask the platforms to query their requests of that interval again, and to compare the results with the "+
-				"responses that they received. Do not wipe any node. See docs/operations/nodes.md.",
-			"请各平台重新查询该时段的请求，并与当时收到的响应核对。不要清空任何节点，见 docs/operations/nodes.zh-CN.md。"),
+				"responses that they received. Do not wipe any node. See docs/reference/alarms.md.",
+			"请各平台重新查询该时段的请求，并与当时收到的响应核对。不要清空任何节点，见 docs/reference/alarms.zh-CN.md。"),
 	},
 	{
 		Name: "hold_unattributed", Money: true, Command: showPayment,

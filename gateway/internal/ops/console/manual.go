@@ -76,15 +76,8 @@ func renderManual(files fs.FS) (map[string][]byte, error) {
 			return fmt.Errorf("failed to render docs/%s: %w", name, err)
 		}
 		for language, page := range pages {
-			if out[language+"/"+name], err = json.Marshal(page); err != nil {
+			if err = addPage(out, language+"/", page); err != nil {
 				return err
-			}
-			for old, successor := range movedPages {
-				if file, anchor, _ := strings.Cut(successor, "#"); file == name {
-					moved := page
-					moved.At = anchor
-					out[language+"/"+old], _ = json.Marshal(moved) //nolint:errchkjson // It has just been encoded.
-				}
 			}
 			lists[language+"/text"] = append(lists[language+"/text"], page)
 			page.Body = nil
@@ -98,6 +91,25 @@ func renderManual(files fs.FS) (map[string][]byte, error) {
 		}
 	}
 	return out, err
+}
+
+// addPage stores a page under its own path, and under those of the pages that it has replaced.
+func addPage(out map[string][]byte, prefix string, page manualPage) error {
+	anchors := map[string]string{page.Page: ""}
+	for old, successor := range movedPages {
+		if name, anchor, _ := strings.Cut(successor, "#"); name == page.Page {
+			anchors[old] = anchor
+		}
+	}
+	for name, anchor := range anchors {
+		page.At = anchor
+		data, err := json.Marshal(page)
+		if err != nil {
+			return err
+		}
+		out[prefix+name] = data
+	}
+	return nil
 }
 
 // renderLanguages returns the page that readers of each language get.

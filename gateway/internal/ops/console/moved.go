@@ -12,7 +12,7 @@ var movedPages = map[string]string{
 	"onboarding.md":               "operations/operators.md#register-list-and-revoke-keys",
 	"operations.md":               "README.md#operate",
 	"operations/archives.md":      "operations/evidence.md#payment-archives",
-	"operations/bring-up.md":      "operations/setup.md",
+	"operations/bring-up.md":      "guides/pilot.md",
 	"operations/clocks.md":        "operations/nodes.md#clocks",
 	"operations/disks.md":         "operations/nodes.md#full-or-stalled-disks",
 	"operations/generations.md":   "operations/recovery.md#old-nodes-and-empty-folders",

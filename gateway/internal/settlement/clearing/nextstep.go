@@ -89,8 +89,8 @@ var steps = []step{
 		func(s *admin.Clearing) bool {
 			return slices.ContainsFunc(s.DoNotPay, func(r admin.ClearingRound) bool { return r.Why != ledger.RoundRejected })
 		},
-		"Pay nothing that is listed under do not pay. Run gateway clearing run, and see docs/operations/clearing.md.",
-		"“不得付款”所列款项请勿支付。请执行 gateway clearing run，并查阅 docs/operations/clearing.zh-CN.md。",
+		"Pay nothing that is listed under do not pay. Run gateway clearing run, and then gateway alarms list.",
+		"“不得付款”所列款项请勿支付。请执行 gateway clearing run，再执行 gateway alarms list。",
 	},
 	{
 		"wait_for_payee",
