@@ -27,6 +27,7 @@ type officeTrial struct {
 
 	bus           *kafkabus.Bus
 	members       []memberKeys
+	kafka         string // The flags that name the brokers.
 	renew, status string
 }
 
@@ -36,8 +37,8 @@ func newOfficeTrial(t *testing.T, members int) *officeTrial {
 	brokers, err := kfake.NewCluster(kfake.NumBrokers(1))
 	o.check(err)
 	t.Cleanup(brokers.Close)
-	flags := " --brokers " + brokers.ListenAddrs()[0]
-	o.renew, o.status = "office renew"+asAuthority+flags, "office status --office @office"+flags
+	o.kafka = " --brokers " + brokers.ListenAddrs()[0]
+	o.renew, o.status = "office renew"+asAuthority+o.kafka, "office status --office @office"+o.kafka
 	o.bus, err = kafkabus.New(kafkabus.Options{Brokers: brokers.ListenAddrs(), CreateTopics: true})
 	o.check(err)
 	t.Cleanup(func() { _ = o.bus.Close() })

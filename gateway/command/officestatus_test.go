@@ -45,7 +45,23 @@ func TestStatusFailsAfterAFailedPublication(t *testing.T) {
 		t.Fatal(said)
 	}
 	o.mustRefuse(o.status, "FAIL +directory.*not completely published")
-	o.must(publishLine)
+	o.mustRefuse(publishLine, "the last publication has failed")
+	o.mustRefuse(o.status, "FAIL +directory.*not completely published")
+	o.must(publishLine + o.kafka + " --create-topic")
+	o.must(o.status)
+}
+
+// TestStatusFailsIfItStopsReadingReports: a veto must be published before its key becomes valid.
+func TestStatusFailsIfItStopsReadingReports(t *testing.T) {
+	t.Parallel()
+	o := newOfficeTrial(t, 2)
+	o.report(o.members[0], nil)
+	const blind = "office status --office @office"
+	o.must(blind, "warn +members.*not read recently") // This authority has never used Kafka.
+	o.must(o.status)
+	o.ahead = 8 * officeDay
+	o.mustRefuse(blind, "FAIL +members.*not read recently")
+	o.must(blind+" --offline", "warn +members.*not read recently")
 	o.must(o.status)
 }
 

@@ -33,7 +33,7 @@ func (c *officePublish) Run(ctx context.Context, p *cli.Program, line *kong.Cont
 	if err := cmp.Or(c.requireOffice(), c.recallKafka(line)); err != nil {
 		return err
 	}
-	if len(c.Brokers) == 0 && !c.Offline {
+	if c.lacksKafka() {
 		p.Warn("warning: without Kafka settings, NO REGION RECEIVES this version. Repeat this command with --brokers, or " +
 			"after gateway office needs --remember / 警告：没有 Kafka 设置，各统筹区不会收到此版本。请加 --brokers 重新执行，" +
 			"或先执行 gateway office needs --remember\n")
@@ -68,6 +68,8 @@ func (c *officePublish) Run(ctx context.Context, p *cli.Program, line *kong.Cont
 	}
 	return errors.Join(os.Remove(c.Path(draftName)), os.Remove(c.Path(signedName)))
 }
+
+func (c *officePublish) lacksKafka() bool { return len(c.Brokers) == 0 && !c.Offline }
 
 // finish writes the files that follow from the published version.
 func (c *officePublish) finish(p *cli.Program, roots federation.Roots, isNew bool) error {
@@ -145,8 +147,15 @@ func (c *officePublish) checkDraft(p *cli.Program, roots federation.Roots) error
 			"当前草稿有 %d 个签名，需要 %d 个：请执行 gateway office sign", current.Threshold-missing, current.Threshold)
 	}
 	r, err := c.readRenewals(p)
-	if err != nil || r.live == nil || r.live.Digest() == d.Digest() { // an interrupted run has passed these checks
+	if err != nil || r.live == nil {
 		return err
+	}
+	if r.live.Digest() == d.Digest() { // An interrupted run has passed the other checks.
+		if c.lacksKafka() {
+			return cli.RefuseWith("the last publication has failed: add --brokers, or --offline if you deliver the file yourself",
+				"上次发布未成功：请加 --brokers；如自行分发文件，请加 --offline")
+		}
+		return nil
 	}
 	before, after := r.live.Data(), d.Data()
 	if err = root.CheckRoots(cli.NewChecker(), roots, &before, &after); err != nil {

@@ -89,7 +89,7 @@ func (c *officeStatus) Run(ctx context.Context, p *cli.Program, line *kong.Conte
 		out.add("directory", judgeOfficeEnds(r.live, r.now)...)
 		out.add("keys", judgeKeyEnds(r.live.Members(), r.now)...)
 		err = cmp.Or(err, r.reportRenewals(out, d))
-		out.add("members", r.judgeMembers()...)
+		out.add("members", r.judgeMembers(c.Offline)...)
 	}
 	if err = cmp.Or(err, out.err); err == nil && out.failed {
 		return cli.RefuseWith("the items marked FAIL need action now", "标有 FAIL 的事项须立即处理")
@@ -196,7 +196,7 @@ func (r *renewals) reportRenewals(out *officeReport, d federation.DirectoryData)
 }
 
 // judgeMembers groups the members that are not closed by what they last reported.
-func (r *renewals) judgeMembers() []finding.Finding {
+func (r *renewals) judgeMembers(isOffline bool) []finding.Finding {
 	var all []finding.Finding
 	var silent, behind, manual []string
 	releases := map[string][]string{}
@@ -228,8 +228,12 @@ func (r *renewals) judgeMembers() []finding.Finding {
 	warn(behind, finding.Warn("the upgrade is not finished", "尚未完成升级"))
 	warn(manual, finding.Warn("upkeep is off, so keys are not renewed automatically", "未开启自动维护，不会自动换发密钥"))
 	if r.now.Sub(r.store.Read) > silentAfter {
-		all = append(all, finding.Warn("the reports were not read recently", "近期未读取报告").
-			Fix("Repeat this command with the Kafka flags.", "请加上 Kafka 选项重新执行。"))
+		unread := finding.Warn("the reports were not read recently", "近期未读取报告").
+			Fix("Repeat this command with the Kafka flags.", "请加上 Kafka 选项重新执行。")
+		if !isOffline && !r.store.Read.IsZero() { // A veto may be waiting.
+			unread.Verdict = finding.Failed
+		}
+		all = append(all, unread)
 	}
 	return all
 }
