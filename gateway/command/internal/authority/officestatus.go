@@ -229,7 +229,8 @@ func (r *renewals) judgeMembers(isOffline bool) []finding.Finding {
 	warn(manual, finding.Warn("upkeep is off, so keys are not renewed automatically", "未开启自动维护，不会自动换发密钥"))
 	if r.now.Sub(r.store.Read) > silentAfter {
 		unread := finding.Warn("the reports were not read recently", "近期未读取报告").
-			Fix("Repeat this command with the Kafka flags.", "请加上 Kafka 选项重新执行。")
+			Fix("Repeat this command with the Kafka flags, or with --offline if you do not use Kafka.",
+				"请加上 Kafka 选项重新执行；不使用 Kafka 的，请加 --offline。")
 		if !isOffline && !r.store.Read.IsZero() { // A veto may be waiting.
 			unread.Verdict = finding.Failed
 		}
