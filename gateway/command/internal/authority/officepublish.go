@@ -152,7 +152,7 @@ func (c *officePublish) checkDraft(p *cli.Program, roots federation.Roots) error
 	}
 	if r.live.Digest() == d.Digest() { // An interrupted run has passed the other checks.
 		if c.lacksKafka() {
-			return cli.RefuseWith("the last publication has failed: add --brokers, or --offline if you deliver the file yourself",
+			return cli.RefuseWith("the last publication has failed: add --brokers, or --offline to deliver the file yourself",
 				"上次发布未成功：请加 --brokers；如自行分发文件，请加 --offline")
 		}
 		return nil
