@@ -46,7 +46,9 @@ func (s *story) delayRefund(payment string) string {
 	s.center.write("refund.json", `{"request_id": "R0004", "amount": "30.00", "reason": "drug returned"}`)
 	s.center.write("refund.sh", centerCall+"/v1/payments/"+payment+"/refunds refund.json")
 	id := find(s.t, `r-310000-[\w-]+`, s.center.run(". ./refund.sh"))
+	s.bj.staff[operator].retry("(gateway payment stuck || true) | grep " + id) // Beijing's wait has begun too.
 	s.moveClock(refundDelay)
+	s.bj.nodes[0].retry("(gateway status || true) | grep refund_waits")
 	return id
 }
 
