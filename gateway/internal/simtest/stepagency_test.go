@@ -148,8 +148,9 @@ func (s *swarm) closeAccount() error {
 		}
 		leave := func() error {
 			return s.enterLifeEvent(c, c.identity(), admin.LifeEvent{Kind: kinds[0]}, func() error {
+				endsGrants := !s.isRecoveryIncomplete(c.home)
 				for _, b := range s.bindings {
-					b.mustEnd = b.mustEnd || b.payer == c || b.patient == c
+					b.mustEnd = b.mustEnd || endsGrants && (b.payer == c || b.patient == c)
 				}
 				return s.nowOrLater("terminateAccount", func() error {
 					if !s.oneIn(3) {
@@ -167,6 +168,13 @@ func (s *swarm) closeAccount() error {
 		}
 		return cmp.Or(terminate(), s.nowOrLater("enterEvent", leave))
 	})
+}
+
+// isRecoveryIncomplete reports whether a restored region still waits for a peer. Until then, a departure only blocks a
+// grant that is newer than the backup.
+func (s *swarm) isRecoveryIncomplete(r *region) bool {
+	var info client.Info
+	return s.read(r, "/v1/info", nil, &info) == nil && info.Incomplete
 }
 
 // noteDepartures records that the grants of the people who have left may end.

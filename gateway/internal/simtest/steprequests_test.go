@@ -92,7 +92,8 @@ func (s *swarm) resend(r *request) error {
 	got, err := s.repeatRequest(s.newDice(), "", r)
 	s.tell("%s %s at %s: %d %s", r.method, r.path, r.at.code, got.status, got.problem.Code)
 	r.lastSent, r.mayBeDone = time.Now(), r.mayBeDone || got.unknowns > 0
-	switch r.isOpen = errors.Is(err, errGaveUp) && r.mayBeDone; {
+	isPending := errors.Is(err, errGaveUp) || got.problem.Code == "possible_duplicate" // That code is not a result.
+	switch r.isOpen = isPending && r.mayBeDone; {
 	case got.status == http.StatusInternalServerError:
 		return fmt.Errorf("%s %s at %s: %s", r.method, r.path, r.at.code, got.body)
 	case errors.Is(err, errGaveUp), got.problem.Code != "":
