@@ -6,8 +6,7 @@ import (
 )
 
 // This file says for which platforms a key may work besides its own. They are stored among the key's roles, as words
-// that begin with worksForPrefix, so that the record has the same form as in the version before. A node of that version
-// takes such a word for an unknown role, and refuses the key's requests while it leads.
+// that begin with worksForPrefix, so that the record has the same form as those that earlier releases stored.
 const worksForPrefix = "for:"
 
 // WorksForAll stands for every platform.

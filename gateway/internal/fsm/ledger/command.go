@@ -87,7 +87,7 @@ type CreatePayment struct {
 	AsksHome bool `record:"rare"`
 	// Wallets names the offers that are wallets, from FormatWallet on.
 	Wallets []string `record:"rare"`
-	// InsuredYear is the year that a premium is for. It is 0 if either region has an older data format.
+	// InsuredYear is the year that a premium is for. It is 0 in the logs of older data formats.
 	InsuredYear int `record:"rare"`
 	// ArchivedShares lists the earlier payments of the bill that may have left the state.
 	ArchivedShares []BillShare `record:"rare"`
@@ -168,10 +168,10 @@ func (c *ForceRelease) SetSecond(name string) { c.Second = name }
 type ResumePayments struct{}
 
 // ChooseFirstCommand returns what a new leader has to put into the log before anything else; nil if no leg can be
-// waiting, or not every node may know the command. Safe to call from anywhere.
+// waiting, or below FormatServed, where the upgrade comes first. Safe to call from anywhere.
 func (l *Ledger) ChooseFirstCommand(now time.Time) []byte {
 	due := l.NextDue()
-	if due.IsZero() || due.After(now.Add(payment.LegWait)) || l.InForce().Format < FormatNotices {
+	if due.IsZero() || due.After(now.Add(payment.LegWait)) || l.InForce().Format < FormatServed {
 		return nil
 	}
 	return EncodeCommand(&ResumePayments{})

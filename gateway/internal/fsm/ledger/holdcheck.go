@@ -67,7 +67,7 @@ func gatherLimitFacts(
 		in.Balance, in.OpenHolds = g.Reserve.Left, 0
 		counted := g.Reserve.CountedIn(h.Year)
 		allOfThisYear := counted == g.Reserve.Left && (counted > 0 || g.Reserve.Year == h.Year)
-		in.Reserved, in.QuotaCounted = true, format >= FormatRoutine || allOfThisYear
+		in.Reserved, in.QuotaCounted = true, !replaysBefore(format, FormatRoutine) || allOfThisYear
 		if !in.QuotaCounted {
 			in.CountedPart = counted
 		}

@@ -32,6 +32,13 @@ type InForce struct {
 	ArchivedBefore time.Time
 }
 
+// ReplaysBefore reports whether a command is replayed under the rules from before a format. Up to FormatServed, only
+// the entries of an old log take such a branch. It must write exactly what the old release wrote, and never changes.
+func (f InForce) ReplaysBefore(format int) bool { return replaysBefore(f.Format, format) }
+
+// replaysBefore is InForce.ReplaysBefore for a function that is given only the format in force.
+func replaysBefore(inForce, format int) bool { return inForce < format }
+
 // LocalGrace is how long new holds inside a region continue after its directory has expired, from FormatUpkeep on.
 const LocalGrace = 30 * 24 * time.Hour
 
@@ -43,7 +50,7 @@ func (f InForce) DirectoryExpired(now time.Time) bool {
 // ExpiryStops reports whether an expired directory stops new holds with a region, which may be this one. Nothing else
 // stops.
 func (f InForce) ExpiryStops(now time.Time, with federation.Region) bool {
-	if with == f.Self && f.Format >= FormatUpkeep {
+	if with == f.Self && !f.ReplaysBefore(FormatUpkeep) {
 		now = now.Add(-LocalGrace)
 	}
 	return f.DirectoryExpired(now)
@@ -74,7 +81,8 @@ func (f InForce) FindEndedKey(now time.Time, uses ...federation.KeyUse) string {
 
 // KeyStops reports whether a payment declines the payers of another region because this region has no valid key.
 func (f InForce) KeyStops(now time.Time, with federation.Region) bool {
-	return with != f.Self && f.Format >= FormatUpkeep && f.FindEndedKey(now, federation.UseSign, federation.UseSeal) != ""
+	return with != f.Self && !f.ReplaysBefore(FormatUpkeep) &&
+		f.FindEndedKey(now, federation.UseSign, federation.UseSeal) != ""
 }
 
 // PairOpen reports whether new holds may begin between this region and a peer: by the directory (see ExpiryStops),
@@ -102,7 +110,7 @@ func (f InForce) PairListed(now time.Time, peer federation.Region) bool {
 
 // ByInbox reports whether this region and a peer write to each other's inboxes.
 func (f InForce) ByInbox(peer federation.Region) bool {
-	return f.Directory != nil && f.Format >= FormatInbox && f.Directory.ByInbox(f.Self, peer)
+	return f.Directory != nil && !f.ReplaysBefore(FormatInbox) && f.Directory.ByInbox(f.Self, peer)
 }
 
 // AwaitsInbox reports whether the directory gives this region an inbox that its effects version cannot read yet.
@@ -111,7 +119,7 @@ func (f InForce) AwaitsInbox() bool {
 }
 
 // IsPeer reports whether this region exchanges messages with another. Before FormatInbox that requires a pair entry,
-// because older nodes know no other pairs. A region that has left is nobody's peer.
+// because the releases then knew no others. A region that has left is nobody's peer.
 func (f InForce) IsPeer(peer federation.Region) bool {
 	return (f.ByInbox(peer) || f.Directory != nil && f.Directory.HasPair(f.Self, peer)) && !f.HasLeft(peer)
 }
@@ -119,7 +127,7 @@ func (f InForce) IsPeer(peer federation.Region) bool {
 // Successor returns the member that acts for another region. That is the region itself unless it has left, and always
 // before FormatCenter.
 func (f InForce) Successor(region federation.Region) federation.Region {
-	if f.Format < FormatCenter || f.Directory == nil || region == f.Self {
+	if f.ReplaysBefore(FormatCenter) || f.Directory == nil || region == f.Self {
 		return region
 	}
 	return f.Directory.Successor(region)
@@ -143,7 +151,7 @@ func (f InForce) Peers() []federation.Region {
 		return nil
 	}
 	return slices.DeleteFunc(f.Directory.Peers(f.Self), func(r federation.Region) bool {
-		return f.Format < FormatInbox && !f.IsPeer(r) || f.HasLeft(r)
+		return f.ReplaysBefore(FormatInbox) && !f.IsPeer(r) || f.HasLeft(r)
 	})
 }
 
@@ -173,9 +181,9 @@ func (f InForce) IsActivePeer(region federation.Region) bool {
 }
 
 // DeclineOfAnswer reads the code of a declined hold or quote. A payer whom the core system does not find is sent as
-// not_found, limited by identity_mismatch, because earlier releases know only the first of these decline codes.
+// not_found, limited by identity_mismatch, because a replay must store the message that earlier releases stored.
 func (f InForce) DeclineOfAnswer(declined code.Code, limitedBy string) code.Code {
-	if f.Format >= FormatRoutine && declined == code.NotFound && limitedBy == string(code.IdentityMismatch) {
+	if !f.ReplaysBefore(FormatRoutine) && declined == code.NotFound && limitedBy == string(code.IdentityMismatch) {
 		return code.IdentityMismatch
 	}
 	return declined

@@ -60,7 +60,7 @@ func (r *PremiumResult) IsPossible(now time.Time, peer federation.Region) bool {
 	year := date.YearOf(now)
 	known := r.Status == PremiumWaiting || r.Status == PremiumPaid || r.Status == PremiumSkipped ||
 		r.Status == PremiumFailed
-	known = known && r.Code != code.PremiumPaid // no home sends it, and a node of 0.2.0 would not accept it
+	known = known && r.Code != code.PremiumPaid // no home sends it, and release 0.2.0 did not accept it
 	return known && r.Year >= year-resultYears && r.Year <= year+resultYears && r.Amount >= 0 && r.Amount <= money.Max &&
 		(r.Code == "" || r.Code.Valid()) && (r.PaymentID == "" || IsIDOf("p", r.PaymentID, peer)) &&
 		!r.At.After(now.Add(time.Hour))

@@ -74,14 +74,14 @@ func (v View) listBillPayments(institution, bill string) ([]string, error) {
 // format continues under its padded ID.
 func (f InForce) TrimVisit(h *HoldRecord, used func(key string) money.Amount) {
 	trimmed := strings.TrimSpace(h.VisitID)
-	if f.Format >= FormatRoutine && trimmed != h.VisitID && used(VisitUseKey(h.Account, h.Origin, h.VisitID)) == 0 {
+	if !f.ReplaysBefore(FormatRoutine) && trimmed != h.VisitID && used(VisitUseKey(h.Account, h.Origin, h.VisitID)) == 0 {
 		h.VisitID = trimmed
 	}
 }
 
 // TrimID returns an ID as the format in force compares it.
 func (f InForce) TrimID(id string) string {
-	if f.Format < FormatRoutine {
+	if f.ReplaysBefore(FormatRoutine) {
 		return id
 	}
 	return strings.TrimSpace(id)

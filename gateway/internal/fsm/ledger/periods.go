@@ -31,7 +31,7 @@ func (f InForce) BenefitYearStart(at time.Time) time.Time {
 // SetPeriod makes a hold count in the benefit year and the calendar month of a time.
 func (f InForce) SetPeriod(h *HoldRecord, at time.Time) {
 	h.Year = f.BenefitYear(at)
-	if day := date.Of(at); f.Format >= FormatWallet {
+	if day := date.Of(at); !f.ReplaysBefore(FormatWallet) {
 		h.Month = MonthOf(day)
 	}
 }

@@ -127,7 +127,7 @@ type ClearingAsk struct {
 	LinesOf       *RoundHead        `record:"rare"` // a round, for its Lines between the two regions
 	Stop          *RoundHead        `record:"rare"` // a round that the asker will not pay
 	Have          []byte            `record:"rare"` // comes with Marks: two bits for each transfer of a net round
-	// Center is a query about settlements. Older releases ignore it, and respond without ClearingTell.Center.
+	// Center is a query about settlements.
 	Center *CenterAsk `record:"rare"`
 }
 
@@ -140,7 +140,7 @@ type ClearingTell struct {
 	Signature DaySignature
 	Round     *Round
 	Marks     []TransferMark
-	// Stopped has the rounds of both regions that the responder will not pay. Release 0.2.0 does not see them.
+	// Stopped has the rounds of both regions that the responder will not pay.
 	Stopped []RoundHead `record:"rare"`
 	// Waiting has the net rounds of both regions that the responder has as unconfirmed or unverified.
 	Waiting       []RoundHead    `record:"rare"`

@@ -107,7 +107,7 @@ func (p *PaymentRecord) ShortfallOfBill() money.Amount {
 // PremiumAmount returns how much of a premium the payment has paid or may pay. Since FormatBills, that includes a
 // shortfall, because the platform was told that it is paid.
 func (p *PaymentRecord) PremiumAmount(format int) money.Amount {
-	if format < FormatBills {
+	if replaysBefore(format, FormatBills) {
 		return p.UsedAmount()
 	}
 	return p.UsedAmount() + p.ShortfallOfBill()

@@ -46,7 +46,7 @@ type ClosedDay struct {
 	Day      date.Date
 	Sum      DaySum
 	ByA, ByB DaySignature
-	Chain    []byte `record:"rare"` // the hash chain of its movements; release 0.2.0 signs days without it
+	Chain    []byte `record:"rare"` // the hash chain of its movements; release 0.2.0 signed days without it
 	// ViaCenter says that the clearing center settles the day, and no round.
 	ViaCenter bool `record:"rare"`
 }

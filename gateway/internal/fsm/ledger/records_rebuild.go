@@ -39,7 +39,7 @@ type Source struct {
 	// Waits says why the source has not been read yet. It is one of the constants below, or empty.
 	Waits   string
 	Rebuilt time.Time // when it was read to its end; zero before that
-	// Unproven is set for a peer that cannot return signed messages, because it runs an older release.
+	// Unproven is set for a peer that returned no signed messages, because it was removed or ran an older release.
 	Unproven bool
 	Rejected int // messages that the peer returned and that failed verification, or were missing
 	Counts   RebuildCounts

@@ -3,7 +3,8 @@ package ledger
 // This file has the command and the record by which a state comes to a newer data format.
 
 // Data formats. The one in force is the region's effects version: it fixes which commands exist, and every byte that
-// they write.
+// they write. A node serves only from FormatServed on. The older formats remain because it replays the log of an old
+// data folder or backup before it upgrades the state: see InForce.ReplaysBefore.
 const (
 	// FormatFirst is that of release 0.1.0, and of every state before its first Upgrade.
 	FormatFirst = 1
@@ -46,13 +47,15 @@ const (
 	// FormatBills adds closed request IDs, reversals, repairs of the core system, and records of copied payment lists.
 	// No older record changes.
 	FormatBills = 16
+	// FormatServed is the oldest format at which a node serves.
+	FormatServed = FormatBills
 	// FormatNewest is the one that this program writes.
 	FormatNewest = FormatBills
 )
 
 // Upgrade has later commands write a newer format, and converts one page of the older records. Its Outcome is a Replay
-// when none is left. The change stands in the log because a node may apply old entries after its program was replaced,
-// and must then write what the old program wrote on the other nodes.
+// when none is left. The change is in the log because a node replays the earlier entries after a restart or a restore,
+// and must then write what the program of that time wrote.
 type Upgrade struct{ Format int }
 
 // FormatRecord says which format the state has, and how far older records are converted.

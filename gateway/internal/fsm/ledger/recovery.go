@@ -118,7 +118,7 @@ func (h History) InRecovery() bool { return h.Stage != StageOpen }
 // LostFrom is a log time, which may have been ahead. Nothing in a backup says by how much. However, a signed request is
 // accepted only if its time is within access.NonceWindow of the log's.
 func (h History) EarliestLoss(format int) time.Time {
-	if h.LostFrom.IsZero() || format < FormatRoutine {
+	if h.LostFrom.IsZero() || replaysBefore(format, FormatRoutine) {
 		return h.LostFrom
 	}
 	return h.LostFrom.Add(-access.NonceWindow)

@@ -40,7 +40,7 @@ func (d *RoundVerdict) Clears() bool {
 
 // TakesObjection reports whether a party's objection has to be kept until the round is complete. d may be nil.
 func (d *RoundVerdict) TakesObjection(format int) bool {
-	return format >= FormatCenter && d != nil && d.Why == RoundUnconfirmed && d.Objector == ""
+	return !replaysBefore(format, FormatCenter) && d != nil && d.Why == RoundUnconfirmed && d.Objector == ""
 }
 
 // RoundVerdict reads the verdict on a round.

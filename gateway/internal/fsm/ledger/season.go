@@ -73,7 +73,7 @@ func (s *SeasonRecord) BeginPass(premium policy.Premium, day date.Date, format i
 		*s = SeasonRecord{Year: year}
 	}
 	if s.Day != day || s.Closing || s.Closed { // the rules may have reopened a season
-		if s.Carried = format >= FormatCorrections && s.After != "" && !s.Closing; !s.Carried {
+		if s.Carried = !replaysBefore(format, FormatCorrections) && s.After != "" && !s.Closing; !s.Carried {
 			s.After = ""
 		}
 		s.Day, s.Done, s.Closing, s.Closed = day, false, false, false

@@ -45,7 +45,7 @@ const (
 
 // Center returns the clearing center and its epoch. The epoch is 0 if this region cannot use one.
 func (f InForce) Center() (federation.Region, int) {
-	if f.Format < FormatCenter || f.Directory == nil || !f.Directory.HasInbox(f.Self) {
+	if f.ReplaysBefore(FormatCenter) || f.Directory == nil || !f.Directory.HasInbox(f.Self) {
 		return "", 0
 	}
 	return f.Directory.Center()

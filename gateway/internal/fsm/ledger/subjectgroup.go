@@ -32,7 +32,7 @@ func SubjectGroup(subject string) string {
 // IsGrouped reports whether the format in force puts a subject's messages into the entries of a group.
 func (f InForce) IsGrouped(subject string) bool {
 	return SubjectGroup(subject) != "" &&
-		(f.Format >= FormatRoutine || f.Format >= FormatHistory && BillTagOf(subject) == "")
+		(!f.ReplaysBefore(FormatRoutine) || !f.ReplaysBefore(FormatHistory) && BillTagOf(subject) == "")
 }
 
 // letter is that of the record which contains the message.

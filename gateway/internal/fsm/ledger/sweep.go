@@ -141,7 +141,7 @@ func (v View) MissingPersons(side SweepSide, after string, limit int) ([]*Missin
 
 // MayEndWallets reports whether EndWallets has an effect. A recovery must first rebuild what the wallets have paid.
 func (f InForce) MayEndWallets() bool {
-	return f.Format >= FormatCorrections && !f.History.InRecovery() && !f.History.IsPending(f.Self)
+	return !f.ReplaysBefore(FormatCorrections) && !f.History.InRecovery() && !f.History.IsPending(f.Self)
 }
 
 // IsDue reports whether the deadline of a wallet has passed.

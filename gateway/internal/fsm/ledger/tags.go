@@ -50,7 +50,7 @@ func (l *Ledger) TagID(id string, r Request, institution, bill string) string {
 	if key == "" {
 		return id
 	}
-	if in.Format >= FormatRoutine {
+	if !in.ReplaysBefore(FormatRoutine) {
 		head += ShortenBillTag(tagBill(hash, key, institution, bill))
 	}
 	return head + TagPart(hash, TagPlatform, key, r.Platform) +

@@ -105,7 +105,9 @@ func (v View) ListByClue(clue, value string) []string {
 }
 
 // TracksDoubts reports whether the state can have records of unattributed holds.
-func (f InForce) TracksDoubts() bool { return f.Format >= FormatRoutine && !f.History.Began.IsZero() }
+func (f InForce) TracksDoubts() bool {
+	return !f.ReplaysBefore(FormatRoutine) && !f.History.Began.IsZero()
+}
 
 // ListDoubtfulHolds lists the unattributed holds that may be those of a payer, for a grant that was created at a time.
 // The result includes the holds of ids.

@@ -26,7 +26,7 @@ func (d *PairDay) IsOpen(self federation.Region) bool {
 func (v View) ListOpenDays(self federation.Region, last date.Date) ([]PairDay, error) {
 	format, err := v.Format()
 	part := PartDay
-	if format >= FormatInbox {
+	if !replaysBefore(format, FormatInbox) {
 		part = PartOpen
 	}
 	var days []PairDay

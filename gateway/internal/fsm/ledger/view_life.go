@@ -97,7 +97,8 @@ func (e *LifeEvent) KeepsDocument() bool { return e.New != nil && e.New.Token ==
 
 func (e *LifeEvent) isWellFormed(format int) bool {
 	renames := e.Kind == LifeNewName
-	renews := e.Kind == LifeNewNumber && format >= FormatTakeover && person.IsPermitMask(e.Person.MaskedNumber)
+	renews := e.Kind == LifeNewNumber && !replaysBefore(format, FormatTakeover) &&
+		person.IsPermitMask(e.Person.MaskedNumber)
 	return e.Number != "" && len(e.Number) <= adapters.RefMax && (renames || e.Kind == LifeNewNumber) == (e.New != nil) &&
 		(e.New == nil || e.KeepsDocument() == renames || renews)
 }

@@ -37,11 +37,7 @@ func (v View) Obligations(peer federation.Region, after string, now time.Time) (
 		return nil, "", err
 	}
 	s := &obligationScan{v: v, peer: string(peer), since: link.Recovery.comparedSince(now)}
-	format, err := v.Format()
-	if err != nil {
-		return nil, "", err
-	}
-	if format >= FormatInbox && link.Recovery != nil && link.Recovery.Auto != nil && isCursorByPeer(after) {
+	if link.Recovery != nil && link.Recovery.Auto != nil && isCursorByPeer(after) {
 		after, err = s.listByPeer(after)
 		return s.out, after, err
 	}

@@ -201,7 +201,8 @@ func (v View) FindExpiredPersons(d *Deletion) (*DeletePersons, int, error) {
 // MayDeletePersons is false while grants and holds may still be rebuilt, and while tokens are being replaced.
 func (f InForce) MayDeletePersons() bool {
 	under, rotating := f.Keys.ActiveRotation()
-	if f.Format >= FormatUpkeep { // a scheduled rotation may wait for a node for weeks, and changes no record meanwhile
+	// A scheduled rotation may wait for a node for weeks, and changes no record meanwhile.
+	if !f.ReplaysBefore(FormatUpkeep) {
 		rotating = under.Stage == RotationMoving
 	}
 	return !rotating && !f.History.InRecovery() && len(f.History.Unsettled) == 0

@@ -34,14 +34,7 @@ func (v *Vault) tokensIn(view ledger.View, who person.Person) (ledger.Tokens, er
 	if found != nil || err != nil {
 		return found, err
 	}
-	format, err := view.Format()
-	if err != nil {
-		return nil, err
-	}
-	if format >= ledger.FormatTakeover { // An older node looks only for the written form.
-		who = who.WithoutRenewals()
-	}
-	return v.tokensWith(&k, who)
+	return v.tokensWith(&k, who.WithoutRenewals())
 }
 
 // findForm returns the tokens of the first form that is in the index, or nil. It passes over a form that a life event

@@ -51,14 +51,14 @@ func (c *cutter) cutSources() []cutSource {
 		{ledger.RegisterKey(ledger.KeyPremiumOf), c.expirePremiumUse},
 		uses(ledger.UseYear), uses(ledger.UseSpend), uses(ledger.UseGrant), uses(ledger.UseMonth),
 	}
-	if c.x.Format >= ledger.FormatRoutine {
+	if !c.x.ReplaysBefore(ledger.FormatRoutine) {
 		for _, kind := range []string{
 			ledger.KeyPremiumHold, ledger.KeyHintSent, ledger.KeyHintSender, ledger.KeyHintPerson, ledger.KeyHintCount,
 		} {
 			sources = append(sources, cutSource{ledger.RegisterKey(kind), c.expirePremiumRow})
 		}
 	}
-	if c.x.Format >= ledger.FormatCenter {
+	if !c.x.ReplaysBefore(ledger.FormatCenter) {
 		sources = append(sources, cutSource{state.Key(state.KeyCenter, ledger.PartCenterDeposit), c.takeCenterDeposit})
 	}
 	return sources

@@ -35,7 +35,7 @@ func CutArchive(x *journal.Tx, now time.Time, c *ledger.CutArchive) state.Outcom
 	}
 	a := &ledger.ArchiveRecord{No: c.No, Since: last.Cut, Cut: now, Spans: spans}
 	x.Store(state.KeyArchive, ledger.ArchiveKey(a.No), a)
-	if x.Format >= ledger.FormatHistory && last.GroupedFrom == 0 {
+	if !x.ReplaysBefore(ledger.FormatHistory) && last.GroupedFrom == 0 {
 		last.GroupedFrom = now.UnixMicro()
 	}
 	x.Store(state.KeyArchive, ledger.ArchiveCutKey, &ledger.CutRecord{

@@ -46,7 +46,7 @@ func DropArchive(x *journal.Tx, _ time.Time, c *ledger.DropArchive) state.Outcom
 	}
 	a.Dropping = true
 	d := &archiveDrop{x: x, archive: a, left: dropMax, groups: map[string]uint64{}}
-	if x.Format < ledger.FormatHistory {
+	if x.ReplaysBefore(ledger.FormatHistory) {
 		x.Store(state.KeyArchive, ledger.ArchiveKey(a.No), a)
 	} else if last := state.Load[ledger.CutRecord](x.State, state.KeyArchive, ledger.ArchiveCutKey); last != nil {
 		d.keepSalts, d.groupedFrom = c.KeepSalts, last.GroupedFrom
@@ -57,7 +57,7 @@ func DropArchive(x *journal.Tx, _ time.Time, c *ledger.DropArchive) state.Outcom
 	if a.DroppedSpans == len(a.Spans) {
 		a.Gone, a.Spans, a.DroppedSpans = true, nil, 0
 	}
-	if a.Gone || x.Format >= ledger.FormatHistory {
+	if a.Gone || !x.ReplaysBefore(ledger.FormatHistory) {
 		x.Store(state.KeyArchive, ledger.ArchiveKey(a.No), a)
 	}
 	return state.Outcome{}
@@ -74,7 +74,7 @@ func (d *archiveDrop) dropSpan(s *ledger.Span) bool {
 		if prefix == state.KeyOut {
 			// The last message stays until the next archive, because the chain of the next receipt begins with it.
 			hi = state.Key(prefix, ledger.PeerKey(s.Peer, s.ToEpoch, s.ToLast))
-			if d.x.Format >= ledger.FormatHistory {
+			if !d.x.ReplaysBefore(ledger.FormatHistory) {
 				lo = state.Key(prefix, ledger.PeerKey(s.Peer, s.FromEpoch, s.FromLast))
 			}
 		}

@@ -28,13 +28,13 @@ func refuseChangedBank() state.Outcome {
 // listAccounts leaves out the further accounts as long as a node may not know them.
 func listAccounts(x *journal.Tx, m *federation.Member) []string {
 	return slices.DeleteFunc(m.BankAccountNumbers(), func(number string) bool {
-		return x.Format < ledger.FormatCorrections && number != m.BankAccount().Number
+		return x.ReplaysBefore(ledger.FormatCorrections) && number != m.BankAccount().Number
 	})
 }
 
 // KeepFormerAccounts remembers each bank account that the next directory replaces.
 func KeepFormerAccounts(x *journal.Tx, old, next *federation.Directory) {
-	if old == nil || x.Format < ledger.FormatCenter {
+	if old == nil || x.ReplaysBefore(ledger.FormatCenter) {
 		return
 	}
 	for _, m := range old.Members() {

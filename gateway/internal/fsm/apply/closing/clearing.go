@@ -26,7 +26,7 @@ func PledgeRound(x *journal.Tx, now time.Time, c *ledger.PledgeRound) state.Outc
 	} else if old != nil && old.ID != c.Round.ID || !areDue(x, c.Round.Lines) || isDropped(x, &c.Round) {
 		return state.Refuse(code.WrongState)
 	}
-	if old == nil && x.Format >= ledger.FormatAlarms && !beginWait(x, now, c.Round.Organizer) {
+	if old == nil && !x.ReplaysBefore(ledger.FormatAlarms) && !beginWait(x, now, c.Round.Organizer) {
 		return state.Refuse(code.WrongState)
 	}
 	x.Store(state.KeyClearing, ledger.PartPledge, &c.Round)
@@ -62,10 +62,10 @@ func endPledge(x *journal.Tx, id string, organizer federation.Region) *ledger.Ro
 // DropRound remembers the round, because its organizer still has this region's signature.
 func DropRound(x *journal.Tx, now time.Time, c *ledger.DropRound) state.Outcome {
 	old := endPledge(x, c.ID, c.Organizer)
-	if old != nil && x.Format >= ledger.FormatAlarms {
+	if old != nil && !x.ReplaysBefore(ledger.FormatAlarms) {
 		if old.Net == nil { // the signature of a position does not make a net round payable
 			x.Set(state.Key(state.KeyClearing, ledger.PartDropped+old.ID), nil)
-		} else if x.Format >= ledger.FormatCenter && old.Organizer != x.Self { // it may have been decided meanwhile
+		} else if !x.ReplaysBefore(ledger.FormatCenter) && old.Organizer != x.Self { // it may have been decided meanwhile
 			x.Store(state.KeyClearing, ledger.PartLapsed+string(old.Organizer), old)
 		}
 		chargeWait(x, now, old)
@@ -109,7 +109,7 @@ func addCleared(x *journal.Tx, l ledger.ClearingLine) {
 	if peer == "" {
 		return
 	}
-	if x.Format >= ledger.FormatAlarms {
+	if !x.ReplaysBefore(ledger.FormatAlarms) {
 		x.KeepPairDay(x.FindPairDay(peer, l.Month)) // ListDue visits only months that have a day
 		for _, day := range l.ListDays() {
 			d := x.FindPairDay(peer, day)
@@ -146,7 +146,7 @@ func MarkTransfers(x *journal.Tx, _ time.Time, c *ledger.MarkTransfers) state.Ou
 
 func resolveLateTransfers(x *journal.Tx, all *ledger.MarkTransfers) {
 	r := state.Load[ledger.Round](x.State, state.KeyClearing, ledger.PartRound+all.ID)
-	if x.Format < ledger.FormatRoutine || r == nil {
+	if x.ReplaysBefore(ledger.FormatRoutine) || r == nil {
 		return
 	}
 	for i, t := range r.Transfers {

@@ -81,8 +81,8 @@ func CloseDay(x *journal.Tx, now time.Time, c *ledger.CloseDay) state.Outcome {
 	if sum != c.Closed.Sum || d.Day >= date.Of(now) {
 		return refuseChangedDay()
 	}
-	if x.Format < ledger.FormatAlarms {
-		c.Closed.Chain = nil // nodes of older formats do not see the field
+	if x.ReplaysBefore(ledger.FormatAlarms) {
+		c.Closed.Chain = nil // the releases of those formats did not see the field
 	}
 	if len(c.Closed.Chain) > 0 {
 		if c.Revision == nil || *c.Revision != readRevision(x, peer, d.Day) {
@@ -121,7 +121,7 @@ func AmendDays(x *journal.Tx, now time.Time, c *ledger.AmendDays) state.Outcome 
 	for _, a := range c.Amendments {
 		amendMovement(x, now, c.Peer, a)
 	}
-	if x.Format >= ledger.FormatInbox {
+	if !x.ReplaysBefore(ledger.FormatInbox) {
 		openReportedDays(x, c)
 	}
 	return state.Outcome{ID: string(c.Peer)}
@@ -141,11 +141,11 @@ func amendMovement(x *journal.Tx, now time.Time, peer federation.Region, a ledge
 	if a.Old.Amount > 0 {
 		x.Remove(state.KeyPairDay, x.SumMovement(peer, a.Old, -1))
 	}
-	if x.Format >= ledger.FormatHistory {
+	if !x.ReplaysBefore(ledger.FormatHistory) {
 		x.Remove(state.KeyPairMovement, a.New.ID+string(peer))
 	}
 	a.New.Day = x.PlaceMovement(peer, a.New)
-	if a.Old.Amount > 0 && x.Format >= ledger.FormatAlarms {
+	if a.Old.Amount > 0 && !x.ReplaysBefore(ledger.FormatAlarms) {
 		recordMove(x, now, peer, a)
 	}
 }
@@ -196,7 +196,7 @@ func repeatCapture(x *journal.Tx, peer federation.Region, m ledger.PairMovement)
 	for i := 0; p != nil && i < len(p.Legs); i++ {
 		if l := &p.Legs[i]; l.HoldID == m.ID && l.Region == string(peer) && l.Captured > 0 && l.Share > 0 {
 			visit.SendLegMessage(x, p, payment.Effect{Do: payment.SendCapture, Leg: i})
-			if x.Format >= ledger.FormatAlarms {
+			if !x.ReplaysBefore(ledger.FormatAlarms) {
 				x.Payments.Put(p.ID, p)
 			}
 		}

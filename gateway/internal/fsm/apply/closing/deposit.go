@@ -20,7 +20,7 @@ func routeToCenter(x *journal.Tx, d *ledger.PairDay) bool {
 	}
 	taken, err := x.View().FindRoundDays(x.Self, d.Peer, ledger.FindMonth(d.Day))
 	x.Fail(err)
-	if x.Format < ledger.FormatCenter || x.IsMonthArchived(d.Peer, d.Day) ||
+	if x.ReplaysBefore(ledger.FormatCenter) || x.IsMonthArchived(d.Peer, d.Day) ||
 		taken&(ledger.DepositID{Day: d.Day}).Bit() != 0 {
 		return false
 	}
@@ -31,7 +31,7 @@ func routeToCenter(x *journal.Tx, d *ledger.PairDay) bool {
 
 // hasCenterDay reports whether the lines of a round have a day that this region settles through the center.
 func hasCenterDay(x *journal.Tx, lines []ledger.ClearingLine) bool {
-	return x.Format >= ledger.FormatCenter && loadMembership(x).Epoch != 0 &&
+	return !x.ReplaysBefore(ledger.FormatCenter) && loadMembership(x).Epoch != 0 &&
 		slices.ContainsFunc(lines, func(l ledger.ClearingLine) bool {
 			peer := l.FindPeer(x.Self)
 			days, err := x.View().PairDays(peer, l.Month, ledger.FindMonthEnd(l.Month))

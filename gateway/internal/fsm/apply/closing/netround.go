@@ -23,7 +23,7 @@ func isAcceptable(x *journal.Tx, r *ledger.Round) bool {
 // admitUnpledged reports whether this region may confirm a round to which it is not pledged. If its pledge has lapsed,
 // further days may have closed since then, and the organizer has already been charged for the wait.
 func admitUnpledged(x *journal.Tx, now time.Time, r *ledger.Round) bool {
-	if x.Format >= ledger.FormatCenter {
+	if !x.ReplaysBefore(ledger.FormatCenter) {
 		key := ledger.PartLapsed + string(r.Organizer)
 		old := state.Load[ledger.Round](x.State, state.KeyClearing, key)
 		outdated := func(l ledger.ClearingLine) bool { return isOutdated(x, l) }

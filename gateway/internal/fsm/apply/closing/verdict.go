@@ -90,7 +90,7 @@ func findObjection(x *journal.Tx, r *ledger.Round) string {
 		})
 	}
 	switch {
-	case x.Format < ledger.FormatAlarms:
+	case x.ReplaysBefore(ledger.FormatAlarms):
 	case isDropped(x, r):
 		return ledger.RoundDropped
 	case !areDue(x, r.Lines) && slices.ContainsFunc(listClearing(x), repeats), hasCenterDay(x, r.Lines):

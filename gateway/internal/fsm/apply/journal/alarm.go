@@ -28,7 +28,7 @@ func (x *Tx) RaiseAlarm(what, id string) { x.RaiseMoneyAlarm(what, id, "", 0) }
 // opens again only for a new event: the amount has grown, or the kind is one of recurringAlarms.
 func (x *Tx) RaiseMoneyAlarm(what, id string, peer federation.Region, amount money.Amount) {
 	x.Effects.Alarms = ledger.AppendOnce(x.Effects.Alarms, ledger.Alarm{What: what, ID: id})
-	if x.Format < ledger.FormatAlarms || !alarmkind.Find(what).Money {
+	if x.ReplaysBefore(ledger.FormatAlarms) || !alarmkind.Find(what).Money {
 		return
 	}
 	a := x.FindAlarm(what, id)
@@ -62,7 +62,7 @@ func (x *Tx) RaiseFoundAlarm(_ time.Time, c *ledger.RaiseAlarm) state.Outcome {
 		return state.Refuse(code.InvalidRequest)
 	}
 	switch a := x.FindAlarm(c.What, c.ID); {
-	case a != nil && x.Format >= ledger.FormatRoutine && a.WasCleared():
+	case a != nil && !x.ReplaysBefore(ledger.FormatRoutine) && a.WasCleared():
 		x.Remove(state.KeyAlarm, ledger.AlarmKey(c.What, c.ID)) // so that it opens with any amount
 	case a != nil && a.Amount >= c.Amount:
 		return state.Outcome{ID: c.ID, Replay: true}

@@ -12,7 +12,7 @@ import (
 
 // StoreDayEntry writes an entry into one of the lists of the payment's platform.
 func (x *Tx) StoreDayEntry(list ledger.DayList, p *ledger.PaymentRecord, e ledger.DayEntry) {
-	if list == ledger.ListPayments && x.Format >= ledger.FormatHistory && ledger.IsListedByID(x.Self, e.ID, e.At) {
+	if list == ledger.ListPayments && !x.ReplaysBefore(ledger.FormatHistory) && ledger.IsListedByID(x.Self, e.ID, e.At) {
 		return
 	}
 	e.Institution = p.Institution

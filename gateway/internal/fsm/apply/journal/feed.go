@@ -22,14 +22,14 @@ func (x *Tx) feedHead() *ledger.FeedHead {
 
 // BeginFeed is called when the data format changes.
 func (x *Tx) BeginFeed() {
-	if x.Format >= ledger.FormatWallet && x.FeedHeads.Get(ledger.PartFeedHead) == nil {
+	if !x.ReplaysBefore(ledger.FormatWallet) && x.FeedHeads.Get(ledger.PartFeedHead) == nil {
 		x.FeedHeads.Put(ledger.PartFeedHead, &ledger.FeedHead{Since: x.Now})
 	}
 }
 
 // AppendToFeed gives a movement the next number of the feed. It ignores a movement without money.
 func (x *Tx) AppendToFeed(e ledger.FeedEntry) {
-	if x.Format < ledger.FormatWallet || e.Amount <= 0 {
+	if x.ReplaysBefore(ledger.FormatWallet) || e.Amount <= 0 {
 		return
 	}
 	head := x.feedHead()
@@ -73,7 +73,7 @@ func (x *Tx) FeedLeg(before, l *payment.Leg, at time.Time) {
 	add(ledger.MovedCapture, l.Captured-before.Captured)
 	add(ledger.MovedRelease, released(l)-released(before))
 	// A recovery has given it up, so its end will have no amount.
-	if x.Format >= ledger.FormatRoutine && !before.State.Final() {
+	if !x.ReplaysBefore(ledger.FormatRoutine) && !before.State.Final() {
 		add(ledger.MovedRelease, before.Amount-l.Amount)
 	}
 }

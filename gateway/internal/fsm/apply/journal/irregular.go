@@ -32,7 +32,7 @@ func (x *Tx) OpenIrregular(id, kind, peer string, amount money.Amount) {
 // NoteLegEnd is the origin's side. The leg has just ended.
 func (x *Tx) NoteLegEnd(p *ledger.PaymentRecord, l *payment.Leg) {
 	switch {
-	case x.Format < ledger.FormatAlarms || l.Region == string(x.Self) && !l.Claim: // the home's side has recorded it
+	case x.ReplaysBefore(ledger.FormatAlarms) || l.Region == string(x.Self) && !l.Claim: // the home's side has recorded it
 	case l.Claim:
 		x.OpenIrregular(l.HoldID, ledger.IrregularClaim, l.Region, l.Shortfall())
 	case l.Shortfall() > 0:
@@ -45,7 +45,7 @@ func (x *Tx) NoteLegEnd(p *ledger.PaymentRecord, l *payment.Leg) {
 
 // NoteClaim records at the home that the origin has confirmed a hold that operators released by force.
 func (x *Tx) NoteClaim(h *ledger.HoldRecord, act string, amount money.Amount) {
-	if x.Format < ledger.FormatAlarms || !h.ByForce || h.State == hold.Captured || h.Act != "" {
+	if x.ReplaysBefore(ledger.FormatAlarms) || !h.ByForce || h.State == hold.Captured || h.Act != "" {
 		return
 	}
 	h.Act, amount = act, min(amount, h.Amount) // the decision's id marks the claim as recorded

@@ -51,7 +51,7 @@ func LastState(changes []ledger.StateChange) uint8 {
 
 // PublishPayment lists a payment after a step, and tells its platform if status or captured amount have changed.
 func (x *Tx) PublishPayment(p *ledger.PaymentRecord, before payment.State) {
-	if x.Format < ledger.FormatNotices {
+	if x.ReplaysBefore(ledger.FormatNotices) {
 		return
 	}
 	toldBefore := p.State == before || before == payment.Releasing && p.State == payment.Declined
@@ -71,7 +71,7 @@ func (x *Tx) PublishPayment(p *ledger.PaymentRecord, before payment.State) {
 // PublishRefund lists a refund after a step. Of a new status it tells the payment's platform, and the one that asked.
 func (x *Tx) PublishRefund(r *ledger.RefundRecord, before refund.State) {
 	p := x.Payments.Get(r.PaymentID)
-	if x.Format < ledger.FormatNotices || p == nil {
+	if x.ReplaysBefore(ledger.FormatNotices) || p == nil {
 		return
 	}
 	x.ListRefund(p, r)

@@ -30,7 +30,7 @@ func (x *Tx) SetNoticeKinds(now time.Time, c *ledger.SetNoticeKinds) state.Outco
 
 // PublishTopUp reports a new status of a top-up. The notice has the top-up's ID, status, code, request ID and amount.
 func (x *Tx) PublishTopUp(g *ledger.GrantRecord, n ledger.PlatformNotice) {
-	if x.Format < ledger.FormatWallet {
+	if x.ReplaysBefore(ledger.FormatWallet) {
 		return
 	}
 	if n.Status == ledger.StatusDone {
@@ -44,10 +44,10 @@ func (x *Tx) PublishTopUp(g *ledger.GrantRecord, n ledger.PlatformNotice) {
 // grant itself, or a hold that was still open at that time. The report waits until the backing holds are released.
 func (x *Tx) PublishWalletReturn(g *ledger.GrantRecord, source string, amount money.Amount) {
 	amount = x.deductOverdraft(g, amount)
-	if x.Format < ledger.FormatWallet || amount <= 0 || g.Reserve.ReportWaits { // a waiting report will include it
+	if x.ReplaysBefore(ledger.FormatWallet) || amount <= 0 || g.Reserve.ReportWaits { // a waiting report will include it
 		return
 	}
-	if c := x.Covers.Get(g.ID); x.Format >= ledger.FormatRoutine && c != nil && len(c.Holds) > 0 {
+	if c := x.Covers.Get(g.ID); !x.ReplaysBefore(ledger.FormatRoutine) && c != nil && len(c.Holds) > 0 {
 		c.Returning += amount
 		x.Covers.Put(g.ID, c)
 		return
@@ -65,7 +65,7 @@ func (x *Tx) PostWalletReturn(g *ledger.GrantRecord, source string, amount money
 
 // PublishHold reports each movement of a hold once.
 func (x *Tx) PublishHold(h *ledger.HoldRecord) {
-	if x.Format < ledger.FormatWallet {
+	if x.ReplaysBefore(ledger.FormatWallet) {
 		return
 	}
 	x.notifyOfAttributedHold(h)
@@ -120,7 +120,7 @@ func (x *Tx) publishHoldEnd(h *ledger.HoldRecord, m hold.Movement) {
 
 // PublishReturn reports a refund of a hold. It is called once, when the refund is done.
 func (x *Tx) PublishReturn(h *ledger.HoldRecord, r *ledger.ReturnRecord) {
-	if x.Format < ledger.FormatWallet {
+	if x.ReplaysBefore(ledger.FormatWallet) {
 		return
 	}
 	kind := ledger.MovedRefund

@@ -74,7 +74,7 @@ func (x *Tx) SendHoldAnswer(h *ledger.HoldRecord) {
 		errCode = code.CoreUnavailable
 	}
 	origin, limitedBy := federation.Region(h.Origin), h.LimitedBy
-	if x.Format >= ledger.FormatRoutine && errCode == code.NotFound && h.Account != "" { // see DeclineOfAnswer
+	if !x.ReplaysBefore(ledger.FormatRoutine) && errCode == code.NotFound && h.Account != "" { // see DeclineOfAnswer
 		limitedBy = code.IdentityMismatch
 	}
 	x.SendTo(origin, NewHoldAnswer(h.ID, h.Amount, x.codeForPeer(origin, limitedBy), x.codeForPeer(origin, errCode), h),
@@ -89,7 +89,7 @@ func (x *Tx) SendOutcome(h *ledger.HoldRecord, forced bool) {
 	}}}, nil, nil)
 }
 
-// codeForPeer returns a code that the peer knows. An older peer would report an unknown one as core_unavailable.
+// codeForPeer returns a code that the link's protocol knows. The message is stored, so a replay must choose the same.
 func (x *Tx) codeForPeer(peer federation.Region, c code.Code) code.Code {
 	if c == c.ForOlderPeer() || peer == x.Self {
 		return c

@@ -49,7 +49,7 @@ func (x *Tx) CountRefundLeg(r *ledger.RefundRecord, l *refund.Leg, at time.Time)
 
 // countMovement adds a movement to its day, once.
 func (x *Tx) countMovement(peer, id string, amount money.Amount, at time.Time) {
-	if x.Format < ledger.FormatNotices || amount <= 0 || x.FindMovement(federation.Region(peer), id) != nil {
+	if x.ReplaysBefore(ledger.FormatNotices) || amount <= 0 || x.FindMovement(federation.Region(peer), id) != nil {
 		return
 	}
 	m := ledger.PairMovement{ID: id, Day: date.Of(at), Of: date.Of(at), Amount: amount}
@@ -79,7 +79,7 @@ func (x *Tx) PlaceMovement(peer federation.Region, m ledger.PairMovement) date.D
 			ID: "", Day: m.Day, Of: m.Of, Amount: m.Amount,
 		})
 	}
-	if x.Format < ledger.FormatHistory || !m.IsFoundByID() {
+	if x.ReplaysBefore(ledger.FormatHistory) || !m.IsFoundByID() {
 		x.Store(state.KeyPairMovement, m.ID+string(peer), &ledger.PairMovement{
 			ID: "", Day: m.Day, Of: m.Of, Amount: m.Amount,
 		})
@@ -106,7 +106,7 @@ func (x *Tx) KeepPairDay(d *ledger.PairDay) {
 	x.PairDays.Put(ledger.PairDayKey(ledger.PartDay, d.Peer, d.Day), d)
 	key := ledger.PairDayKey(ledger.PartOpen, d.Peer, d.Day)
 	switch {
-	case x.Format < ledger.FormatInbox:
+	case x.ReplaysBefore(ledger.FormatInbox):
 	case d.IsOpen(x.Self):
 		x.Store(state.KeyPairDay, key, d)
 	default:
@@ -155,7 +155,7 @@ func (x *Tx) SumMovement(peer federation.Region, m ledger.PairMovement, sign int
 		totals.Captured = owed
 	}
 	place, length := m.Place(x.Config.Hash), ledger.SummedLength
-	if x.Format < ledger.FormatHistory {
+	if x.ReplaysBefore(ledger.FormatHistory) {
 		length = oldSummedLength
 	}
 	x.addToSum(ledger.PairDayKey(ledger.PartSum, peer, m.Day)+place[:length], &by)
@@ -164,7 +164,7 @@ func (x *Tx) SumMovement(peer federation.Region, m ledger.PairMovement, sign int
 
 // FoldSums is called when a day has been closed. A day has at most 4,352 sums, which is the case during the upgrade.
 func (x *Tx) FoldSums(d *ledger.PairDay) {
-	if x.Format < ledger.FormatHistory {
+	if x.ReplaysBefore(ledger.FormatHistory) {
 		return
 	}
 	for _, key := range state.Keys(x.Txn, state.Key(state.KeyPairDay, ledger.PairDayKey(ledger.PartSum, d.Peer, d.Day)),

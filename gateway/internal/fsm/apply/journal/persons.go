@@ -114,7 +114,7 @@ func (x *Tx) FindPerson(p *ledger.Person) (string, *ledger.PersonToken) {
 
 // TouchPerson starts a person's retention period again, after a change whose time no other record has.
 func (x *Tx) TouchPerson(no string) {
-	if x.Format < ledger.FormatHistory {
+	if x.ReplaysBefore(ledger.FormatHistory) {
 		return
 	}
 	x.Store(state.KeyLife, ledger.PartLastUsed+no, &ledger.TimeRecord{At: x.Now})
@@ -145,7 +145,7 @@ func (x *Tx) BookStanding(person string) policy.Standing {
 
 // Departure returns a person's mark, or nil. No mark exists before FormatWallet.
 func (x *Tx) Departure(no string) *ledger.Departure {
-	if x.Format < ledger.FormatWallet {
+	if x.ReplaysBefore(ledger.FormatWallet) {
 		return nil
 	}
 	return state.Load[ledger.Departure](x.State, state.KeyLife, ledger.PartDeparture+no)

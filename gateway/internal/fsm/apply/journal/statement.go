@@ -53,7 +53,7 @@ func (x *Tx) PostReturn(h *ledger.HoldRecord, r *ledger.ReturnRecord) {
 
 // InstitutionName is the name that this region gives the payers' homes. It is empty for an unknown institution.
 func (x *Tx) InstitutionName(institution string) string {
-	if x.Format < ledger.FormatWallet {
+	if x.ReplaysBefore(ledger.FormatWallet) {
 		return ""
 	}
 	rules, _ := x.Rules.At(x.Today()) // without rules, only the table is read
@@ -67,7 +67,8 @@ func (x *Tx) InstitutionName(institution string) string {
 
 // AcceptName returns a name that a peer has sent, or nothing if it cannot be stored or shown.
 func (x *Tx) AcceptName(name string) string {
-	if x.Format < ledger.FormatWallet || len(name) > ledger.TextMax || slices.ContainsFunc([]rune(name), isUnprintable) {
+	if x.ReplaysBefore(ledger.FormatWallet) || len(name) > ledger.TextMax ||
+		slices.ContainsFunc([]rune(name), isUnprintable) {
 		return ""
 	}
 	return name

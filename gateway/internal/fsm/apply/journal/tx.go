@@ -102,8 +102,8 @@ func (x *Tx) Deletion() ledger.Deletion {
 	return d
 }
 
-// MaskNewFlag ignores a field that nodes of the first format do not see, as long as there may be one.
-func (x *Tx) MaskNewFlag(set bool) bool { return set && x.Format >= ledger.FormatNotices }
+// MaskNewFlag ignores a field in the replay of the first format, whose release did not see it.
+func (x *Tx) MaskNewFlag(set bool) bool { return set && !x.ReplaysBefore(ledger.FormatNotices) }
 
 // Today returns the day of the command's stamp.
 func (x *Tx) Today() date.Date { return date.Of(x.Now) }

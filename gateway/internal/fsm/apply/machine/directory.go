@@ -75,7 +75,7 @@ func rejectUntrusted(x *journal.Tx, peer federation.Region, p *ledger.Parcel) bo
 
 // keepDirectory stores the version that next replaces, and notes each signing key that ends with it.
 func keepDirectory(x *journal.Tx, old, next *federation.Directory) {
-	if old == nil || x.Format < ledger.FormatAlarms {
+	if old == nil || x.ReplaysBefore(ledger.FormatAlarms) {
 		return
 	}
 	x.Set(ledger.DirectoryKey(old.Version()), old.Signed())
@@ -106,7 +106,7 @@ func noteKey(x *journal.Tx, old, next *federation.Directory, region federation.R
 	if was && (!before.Revoked || h.Version == 0) {
 		h.Version = old.Version()
 	}
-	if was && !before.Revoked && x.Format >= ledger.FormatInbox {
+	if was && !before.Revoked && !x.ReplaysBefore(ledger.FormatInbox) {
 		h.Public, h.NotBefore, h.NotAfter = before.Public, before.NotBefore.Unix(), before.NotAfter.Unix()
 	}
 	switch {

@@ -141,7 +141,7 @@ func receiveMessage(x *journal.Tx, now time.Time, peer federation.Region, m *led
 	handleMessage(x, now, peer, body, m)
 }
 
-// isUnderstood accepts the newer kinds of messages only once all nodes of this region know them.
+// isUnderstood accepts the newer kinds of messages only from their data format on, so that a replay ignores them too.
 func isUnderstood(x *journal.Tx, body *wirepb.Body) bool {
 	return ledger.IsWellFormed(body) || visit.IsPremiumMessage(x, body) || people.IsLifeMessage(x, body)
 }
@@ -254,7 +254,7 @@ func updateInbox(x *journal.Tx, now time.Time, c *ledger.UpdateInbox) state.Outc
 // the switch, pair topics are still read for a fixed time, which counts from the date of the secret. A secret from an
 // earlier use of inboxes has an old date, so the reading would stop too early.
 func forgetSecrets(x *journal.Tx, old, next *federation.Directory) {
-	if old == nil || x.Format < ledger.FormatInbox {
+	if old == nil || x.ReplaysBefore(ledger.FormatInbox) {
 		return
 	}
 	for _, peer := range next.Peers(x.Self) {

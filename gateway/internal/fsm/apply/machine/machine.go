@@ -42,7 +42,7 @@ func (m *Machine) Apply(txn consensus.Txn, c consensus.Command) ([]byte, error) 
 	}
 	x := m.x
 	x.Begin(txn, c.Stamp)
-	if x.Format >= ledger.FormatHistory { // one scan a second, and not one for nearly every command
+	if !x.ReplaysBefore(ledger.FormatHistory) { // one scan a second, and not one for nearly every command
 		x.ForgetNonces(c.Stamp.Truncate(time.Second))
 	} else {
 		x.ForgetNonces(c.Stamp)

@@ -46,7 +46,7 @@ func findNeededRecord(x *journal.Tx, peer federation.Region, body *wirepb.Body) 
 }
 
 // deferMessage makes a message wait if its record may be archived, and reports whether it has. It stores the message
-// encoded again, so a new field in one of these kinds would change what older nodes store: see wire.SetRefundTag.
+// encoded again, so a new field in one of these kinds would change what a replay stores: see wire.SetRefundTag.
 func deferMessage(x *journal.Tx, peer federation.Region, body *wirepb.Body) bool {
 	if x.ArchivedBefore.IsZero() {
 		return false

@@ -32,7 +32,8 @@ func reset(x *journal.Tx, r consensus.Reader) error {
 	if err != nil {
 		return err
 	}
-	x.Format, x.PacesEnds = format.Format, format.Format >= ledger.FormatCorrections
+	x.Format = format.Format
+	x.PacesEnds = !x.ReplaysBefore(ledger.FormatCorrections)
 	if err = x.Reset(r); err != nil {
 		return err
 	}

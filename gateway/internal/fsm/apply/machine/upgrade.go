@@ -18,14 +18,14 @@ import (
 
 func registerPlatform(x *journal.Tx, now time.Time, c *access.RegisterPlatform) state.Outcome {
 	c.KeepsFor = x.MaskNewFlag(c.KeepsFor)
-	if d := c.Platform.National; d != nil && x.Format < ledger.FormatWallet {
-		d.Switches = nil // An older node does not see them.
+	if d := c.Platform.National; d != nil && x.ReplaysBefore(ledger.FormatWallet) {
+		d.Switches = nil // The releases of those formats did not see them.
 	}
 	return x.RegisterPlatform(now, c)
 }
 
 func putOperator(x *journal.Tx, now time.Time, c *access.PutOperator) state.Outcome {
-	return x.PutOperator(now, c, x.Format >= ledger.FormatOwnCard)
+	return x.PutOperator(now, c, !x.ReplaysBefore(ledger.FormatOwnCard))
 }
 
 // upgradeFormat goes through the requests, since only they say which platform has made a grant.
@@ -44,7 +44,7 @@ func upgradeFormat(x *journal.Tx, _ time.Time, c *ledger.Upgrade) state.Outcome 
 	prepareFormats(x, f.Format, c.Format)
 	f.Format = max(f.Format, c.Format)
 	x.Format, x.InForceChanged = f.Format, true
-	if x.Format >= ledger.FormatHistory {
+	if !x.ReplaysBefore(ledger.FormatHistory) {
 		x.Layout = max(x.Layout, state.LayoutMixed)
 	}
 	x.BeginFeed()

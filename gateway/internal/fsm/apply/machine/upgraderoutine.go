@@ -37,7 +37,7 @@ func listRoutineSteps(x *journal.Tx, after string) []oldKeys {
 func convertForRoutine(x *journal.Tx) bool {
 	f, err := state.Value[ledger.FormatRecord](x.Txn, state.KeyMeta, ledger.MetaRoutine)
 	x.Fail(err)
-	if x.Format < ledger.FormatRoutine || f.Done {
+	if x.ReplaysBefore(ledger.FormatRoutine) || f.Done {
 		return true
 	}
 	left := ledger.PageMax

@@ -57,7 +57,7 @@ func ResolveAlarm(x *journal.Tx, now time.Time, c *ledger.ResolveAlarm) state.Ou
 
 func markResolved(x *journal.Tx, now time.Time, a *ledger.AlarmRecord, by, reason string) {
 	x.Delete(a.OpenKey())
-	if x.Format >= ledger.FormatRoutine {
+	if !x.ReplaysBefore(ledger.FormatRoutine) {
 		x.Delete(ReportedAlarmKey(string(a.Peer), a.What, a.ID))
 	}
 	a.Resolved, a.By, a.Reason = now, by, reason

@@ -171,7 +171,7 @@ func Attribute(x *journal.Tx, h *ledger.HoldRecord, grantID string) bool {
 		bookReturn(x, h, r)
 		x.PostReturn(h, r)
 	}
-	if x.Format >= ledger.FormatRoutine {
+	if !x.ReplaysBefore(ledger.FormatRoutine) {
 		if !h.InCore {
 			refillReserve(x, x.Now, h, h.Refunded)
 		}
@@ -236,7 +236,7 @@ func placeInBook(x *journal.Tx, h *ledger.HoldRecord) money.Amount {
 	free := money.Amount(account.Balance - account.Held)
 	g := x.Grants.Get(h.GrantID)
 	drawn := g != nil && g.HasReserve()
-	if drawn && x.Format >= ledger.FormatWallet { // the money of a lost top-up is in the account again
+	if drawn && !x.ReplaysBefore(ledger.FormatWallet) { // the money of a lost top-up is in the account again
 		free += g.Reserve.Left
 	} else if drawn {
 		free = g.Reserve.Left
@@ -254,7 +254,7 @@ func placeInBook(x *journal.Tx, h *ledger.HoldRecord) money.Amount {
 	}
 	if drawn && amount > g.Reserve.Left {
 		// A wallet that has ended is empty because it has returned its money, and correctWalletReturn lowers that amount.
-		if x.Format < ledger.FormatRoutine || !g.Status.Final() {
+		if x.ReplaysBefore(ledger.FormatRoutine) || !g.Status.Final() {
 			g.Reserve.Overdrawn += amount - g.Reserve.Left
 		}
 		resizeReserve(x, x.Now, g, amount)

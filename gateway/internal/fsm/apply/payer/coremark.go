@@ -15,7 +15,7 @@ import (
 )
 
 func changeCoreMark(x *journal.Tx, change func(*ledger.CoreMark)) {
-	if x.Format >= ledger.FormatRoutine {
+	if !x.ReplaysBefore(ledger.FormatRoutine) {
 		m := cmp.Or(state.Load[ledger.CoreMark](x.State, state.KeyMeta, ledger.MetaCoreMark), new(ledger.CoreMark))
 		change(m)
 		x.Store(state.KeyMeta, ledger.MetaCoreMark, m)
@@ -52,7 +52,7 @@ func MarkCore(x *journal.Tx, _ time.Time, c *ledger.MarkCore) state.Outcome {
 		}
 		m.Fenced = m.Fenced || c.Fenced
 	})
-	if x.Format >= ledger.FormatBills && (c.Forget != nil || c.Lacks != nil) {
+	if !x.ReplaysBefore(ledger.FormatBills) && (c.Forget != nil || c.Lacks != nil) {
 		ChangeCoreLoss(x, func(loss *ledger.CoreLoss) { markLoss(x, loss, c) })
 	}
 	return state.Outcome{}

@@ -34,7 +34,7 @@ func drawFromCover(x *journal.Tx, h *ledger.HoldRecord, amount money.Amount) {
 	if amount < 0 {
 		returnToReserve(x, g, h, -amount)
 	} else {
-		if x.Format >= ledger.FormatWallet {
+		if !x.ReplaysBefore(ledger.FormatWallet) {
 			g.Reserve.Overdrawn += amount.Less(g.Reserve.Left)
 		}
 		drawReserve(x, g, h, min(amount, g.Reserve.Left))
@@ -66,7 +66,7 @@ func planCoverCall(x *journal.Tx, c *ledger.Cover, left money.Amount) {
 	switch {
 	case c.Replaced > 0:
 		keepCover(x, c, hold.CallRelease, hold.CallWait)
-	case x.Format >= ledger.FormatRoutine &&
+	case !x.ReplaysBefore(ledger.FormatRoutine) &&
 		(c.Drawn > 0 || len(c.Holds) >= ledger.CoverHoldsMax && (held < left || len(c.TopUps) > 0)):
 		replaceHolds(x, c, left)
 	case c.Drawn > 0 || held < left && len(c.Holds) == ledger.CoverHoldsMax:
@@ -78,7 +78,7 @@ func planCoverCall(x *journal.Tx, c *ledger.Cover, left money.Amount) {
 		markCovered(x, c)
 		keepCover(x, c, 0, 0)
 	default:
-		if x.Format >= ledger.FormatRoutine && x.History.InRecovery() {
+		if !x.ReplaysBefore(ledger.FormatRoutine) && x.History.InRecovery() {
 			protectFloor(x, c) // The core system may still hold this money for a lost top-up of another wallet.
 		}
 		c.Number++
@@ -115,7 +115,7 @@ func protectFloor(x *journal.Tx, c *ledger.Cover) {
 
 // markCovered is called when the core system holds exactly what is left.
 func markCovered(x *journal.Tx, c *ledger.Cover) {
-	if c.Short && x.Format >= ledger.FormatRoutine {
+	if c.Short && !x.ReplaysBefore(ledger.FormatRoutine) {
 		closeAlarm(x, ledger.AlarmLimitUncovered, c.GrantID, "the core system holds all that is left")
 	}
 	if c.Returning > 0 {
@@ -128,14 +128,14 @@ func markCovered(x *journal.Tx, c *ledger.Cover) {
 // may have lost sight of the payer only briefly. The wallet of an uninsured payer cannot pay, so it needs no alarm.
 func markShort(x *journal.Tx, c *ledger.Cover, r *ledger.CoverResult) {
 	wasReported := c.Short && !c.Uninsured
-	c.Uninsured = x.Format >= ledger.FormatCorrections && r.Uninsured && !r.Unknown
+	c.Uninsured = !x.ReplaysBefore(ledger.FormatCorrections) && r.Uninsured && !r.Unknown
 	if c.Uninsured {
 		closeAlarm(x, ledger.AlarmLimitUncovered, c.GrantID, "the payer is not insured, so the wallet cannot pay")
 	} else if !wasReported {
 		x.RaiseAlarm(ledger.AlarmLimitUncovered, c.GrantID)
 	}
 	c.Short = true
-	if x.Format >= ledger.FormatRoutine {
+	if !x.ReplaysBefore(ledger.FormatRoutine) {
 		c.Retry = min(max(2*c.Retry, time.Minute), coverRetry)
 	}
 }
@@ -149,7 +149,7 @@ func keepCover(x *journal.Tx, c *ledger.Cover, call hold.Action, wait time.Durat
 	}
 	if call == 0 {
 		c.Asked = 0
-	} else if x.Format >= ledger.FormatRoutine {
+	} else if !x.ReplaysBefore(ledger.FormatRoutine) {
 		c.Asked = cmp.Or(c.Asked, x.Now.Unix())
 	}
 	keepCall(x, c.GrantID, call != 0)
@@ -170,7 +170,7 @@ func ApplyCoverResult(x *journal.Tx, _ time.Time, r *ledger.CoverResult) state.O
 		return state.Outcome{}
 	}
 	c.Holds, c.Asked, c.Floor = c.Holds[:len(c.Holds)-1], 0, 0
-	if x.Format >= ledger.FormatBills {
+	if !x.ReplaysBefore(ledger.FormatBills) {
 		c.Changed = x.Now.Unix()
 	}
 	if g == nil {
@@ -195,7 +195,8 @@ func ApplyCoverResult(x *journal.Tx, _ time.Time, r *ledger.CoverResult) state.O
 	case r.Stale:
 		keepCover(x, c, 0, hold.CallWait)
 	default:
-		if x.Format < ledger.FormatRoutine || c.SumHolds() < g.Reserve.Left { // An abandoned merge leaves everything held.
+		// An abandoned merge leaves everything held.
+		if x.ReplaysBefore(ledger.FormatRoutine) || c.SumHolds() < g.Reserve.Left {
 			markShort(x, c, r)
 		}
 		failTopUps(x, c, g, len(c.TopUps), topUpRefusalCode(r))
@@ -237,7 +238,7 @@ func replaceCover(x *journal.Tx, c *ledger.Cover, g *ledger.GrantRecord, open []
 
 // IsLostCover reports whether a cover belongs to a grant that a restore has lost.
 func IsLostCover(x *journal.Tx, c *ledger.Cover, g *ledger.GrantRecord) bool {
-	return c != nil && g == nil && x.Format >= ledger.FormatRoutine
+	return c != nil && g == nil && !x.ReplaysBefore(ledger.FormatRoutine)
 }
 
 // ReleaseLostCover releases the next hold of a lost wallet, or deletes the cover if none is left.

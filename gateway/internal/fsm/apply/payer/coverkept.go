@@ -21,7 +21,7 @@ const largestAttempt = 9_999_999
 
 // ApplyUnreturned keeps released money for its wallet, or else opens a suspense item.
 func ApplyUnreturned(x *journal.Tx, now time.Time, c *ledger.KeepUnreturned) state.Outcome {
-	if x.Format < ledger.FormatCorrections || !c.Returnable {
+	if x.ReplaysBefore(ledger.FormatCorrections) || !c.Returnable {
 		return KeepUnreturned(x, now, c)
 	}
 	wallet, _, _ := ledger.ParseReserveRef(c.Ref)

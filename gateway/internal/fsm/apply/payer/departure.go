@@ -78,7 +78,7 @@ func DepartureEvent(x *journal.Tx, no string) grant.Event {
 
 // CauseWithEvent reads a cause and its life event from a message.
 func CauseWithEvent(x *journal.Tx, cause grant.Cause, event string) grant.Cause {
-	if x.Format < ledger.FormatWallet {
+	if x.ReplaysBefore(ledger.FormatWallet) {
 		return cause
 	}
 	return cause.WithEvent(grant.Event(event))
@@ -93,7 +93,7 @@ func standingAfterEvents(x *journal.Tx, no string, s policy.Standing) policy.Sta
 // followLifeEvents handles a notice from a payer's home that does not know about an event yet. The grant was on its
 // way when the event was entered, or that region was restored and has lost the message.
 func followLifeEvents(x *journal.Tx, rec *ledger.IndexRecord, named *ledger.Person) {
-	if x.Format < ledger.FormatWallet || rec.Entry.ID == "" {
+	if x.ReplaysBefore(ledger.FormatWallet) || rec.Entry.ID == "" {
 		return
 	}
 	if DepartureEvent(x, rec.Beneficiary) != "" && !rec.Entry.EffectiveStatus(x.Today()).Final() {

@@ -43,7 +43,7 @@ func MakeGrant(x *journal.Tx, now time.Time, c *ledger.MakeGrant) state.Outcome 
 		return journal.RefusalOf(err)
 	}
 	rec := newGrantRecord(x, &g, c)
-	if x.Format >= ledger.FormatNotices {
+	if !x.ReplaysBefore(ledger.FormatNotices) {
 		rec.Platform = c.Request.Platform
 	}
 	x.PublishGrant(rec)
@@ -253,7 +253,7 @@ func IndexRecord(x *journal.Tx, grantID string) *ledger.IndexRecord {
 // names that region.
 func HandleGrantNotice(x *journal.Tx, peer federation.Region, m *wirepb.GrantNotice, in *ledger.InMessage) {
 	// A home that has lost a grant cannot name its beneficiary any more, and still has to end it.
-	lost := x.Format >= ledger.FormatRecovery && grant.Status(m.GetStatus()).Final() &&
+	lost := !x.ReplaysBefore(ledger.FormatRecovery) && grant.Status(m.GetStatus()).Final() &&
 		IndexRecord(x, m.GetGrantId()) != nil
 	if !ledger.IsIDOf("g", m.GetGrantId(), peer) || in.Person == nil && !lost {
 		x.ReportViolation(peer, ledger.ViolationGrant, m.GetGrantId())
@@ -280,7 +280,7 @@ func HandleGrantNotice(x *journal.Tx, peer federation.Region, m *wirepb.GrantNot
 	}
 	defer followLifeEvents(x, rec, in.Person) // also after a revision that is already known
 	if m.GetRevision() <= rec.Revision ||
-		x.Format >= ledger.FormatRecovery && rec.Entry.Status.Final() && !grant.Status(m.GetStatus()).Final() {
+		!x.ReplaysBefore(ledger.FormatRecovery) && rec.Entry.Status.Final() && !grant.Status(m.GetStatus()).Final() {
 		return
 	}
 	updateIndexRecord(x, rec, m, from, until)
@@ -292,7 +292,7 @@ func updateIndexRecord(x *journal.Tx, rec *ledger.IndexRecord, m *wirepb.GrantNo
 		CreatedAt: time.UnixMicro(m.GetCreated()).UTC(),
 	}
 	mayBeRebuilt := x.History.InRecovery() || len(x.History.Unsettled) > 0
-	if x.Format >= ledger.FormatUpkeep && rec.Revision == 0 && rec.Entry.Rank() > 0 && !mayBeRebuilt {
+	if !x.ReplaysBefore(ledger.FormatUpkeep) && rec.Revision == 0 && rec.Entry.Rank() > 0 && !mayBeRebuilt {
 		rec.Imported = x.Now.UnixMicro()
 	}
 	rec.Revision = m.GetRevision()
@@ -300,7 +300,7 @@ func updateIndexRecord(x *journal.Tx, rec *ledger.IndexRecord, m *wirepb.GrantNo
 	rec.Relation, rec.Channel, rec.Funding = m.GetRelation(), m.GetChannel(), m.GetFunding()
 	rec.Hotline = m.GetHotline()
 	rec.PerPayment, rec.Annual = ParseLimit(m.GetPerPaymentLimit()), ParseLimit(m.GetAnnualLimit())
-	if x.Format >= ledger.FormatWallet {
+	if !x.ReplaysBefore(ledger.FormatWallet) {
 		rec.Monthly = ParseLimit(m.GetMonthlyLimit())
 	}
 	rec.Limit, rec.Cause = ParseLimit(m.GetLimit()), ""

@@ -155,7 +155,7 @@ func isStillInsured(x *journal.Tx, person string, hasEnded func(policy.Standing)
 // payer may come back. What counts is the answer of the core or the Book; without one the grant stays as it is. Only
 // the daily check ends the grants of an unknown person, or of one whose status must last.
 func endIfPayerUninsured(x *journal.Tx, now time.Time, grantID string, payer policy.Standing) {
-	if !payer.PayerInsuranceEnded() || x.Format >= ledger.FormatRoutine && !payer.Known || areEndsWithheld(x) {
+	if !payer.PayerInsuranceEnded() || !x.ReplaysBefore(ledger.FormatRoutine) && !payer.Known || areEndsWithheld(x) {
 		return
 	}
 	if g := x.Grants.Get(grantID); g == nil || g.Status.Final() || admitEnds(x, string(g.Payer), 1) {

@@ -95,7 +95,7 @@ func isValidHoldRequest(x *journal.Tx, now time.Time, peer federation.Region, m 
 	if !ledger.IsIDOf("h", m.GetHoldId(), peer) || !ledger.IsIDOf("p", m.GetPaymentId(), peer) {
 		return false
 	}
-	if x.Format >= ledger.FormatRoutine && !isUsableHoldID(m.GetHoldId()) {
+	if !x.ReplaysBefore(ledger.FormatRoutine) && !isUsableHoldID(m.GetHoldId()) {
 		return false
 	}
 	if m.GetAmount() <= 0 || m.GetAmount() > money.Max.Fen() {
@@ -158,7 +158,7 @@ func declineHold(x *journal.Tx, now time.Time, h *ledger.HoldRecord, reason code
 // region_unreachable. It carries the cause in the field limited_by, which earlier software versions ignore in a
 // decline.
 func declineForNow(x *journal.Tx, now time.Time, h *ledger.HoldRecord, cause code.Cause) {
-	if x.Format >= ledger.FormatCauses {
+	if !x.ReplaysBefore(ledger.FormatCauses) {
 		h.LimitedBy = code.Code(cause)
 	}
 	declineHold(x, now, h, code.RegionUnreachable)

@@ -94,9 +94,8 @@ func applyPersonResult(x *journal.Tx, now time.Time, h *ledger.HoldRecord, c *le
 	if rejection == "" {
 		return checkHold(x, now, h, &c.Facts)
 	}
-	// Earlier software versions ended the grant of an unknown payer immediately, and their logs must have the same effect
-	// today.
-	if x.Format < ledger.FormatRoutine && rejection == adapters.ReasonUnknownPerson {
+	// Earlier releases ended the grant of an unknown payer immediately.
+	if x.ReplaysBefore(ledger.FormatRoutine) && rejection == adapters.ReasonUnknownPerson {
 		endForPayer(x, now, h.GrantID)
 	}
 	return h.Check(now, 0, "", holdRefusalCode(rejection))
@@ -143,7 +142,7 @@ func callBook(x *journal.Tx, now time.Time, h *ledger.HoldRecord, call hold.Acti
 
 func captureInBook(x *journal.Tx, now time.Time, h *ledger.HoldRecord) []hold.Action {
 	remainder := h.Amount - h.Take
-	if x.Format >= ledger.FormatRoutine && h.IsUnattributed() {
+	if !x.ReplaysBefore(ledger.FormatRoutine) && h.IsUnattributed() {
 		// A restore has removed this hold from the store, and its payer is not known. The account is debited when the
 		// hold is attributed to it.
 		ReportPostedDebt(x, h, remainder)

@@ -48,9 +48,9 @@ func checkHold(x *journal.Tx, now time.Time, h *ledger.HoldRecord, f *ledger.Fac
 	return h.Check(now, verdict.Given, verdict.LimitedBy, "")
 }
 
-// MayDecline reports whether all nodes of this region know a decline code that a peer has sent.
+// MayDecline reports whether the data format in force knows a decline code that a peer has sent.
 func MayDecline(x *journal.Tx, c code.Code) bool {
-	return c.MayDecline() && (x.Format >= ledger.FormatWallet || c == c.ForOlderPeer())
+	return c.MayDecline() && (!x.ReplaysBefore(ledger.FormatWallet) || c == c.ForOlderPeer())
 }
 
 // SpendUseKey is the key of what an account's owner has spent alone in a year.
@@ -138,7 +138,7 @@ func mayBeExpired(x *journal.Tx, useKey string) bool {
 
 // mayBeDeleted reports whether an id is from the period whose payments retention has deleted.
 func mayBeDeleted(x *journal.Tx, id string) bool {
-	if x.Format < ledger.FormatRoutine {
+	if x.ReplaysBefore(ledger.FormatRoutine) {
 		return false
 	}
 	d := x.Deletion()

@@ -42,7 +42,7 @@ func RenamePerson(
 
 // isRenewed reports whether a person's travel permit has other renewal digits than the stored one.
 func isRenewed(x *journal.Tx, rec *ledger.PersonRecord, p *ledger.Person) bool {
-	return x.Format >= ledger.FormatTakeover && rec.MaskedNumber != p.MaskedNumber
+	return !x.ReplaysBefore(ledger.FormatTakeover) && rec.MaskedNumber != p.MaskedNumber
 }
 
 // StoreName returns the person's number if the name or the renewal digits have changed, and otherwise "".
@@ -59,7 +59,7 @@ func StoreName(x *journal.Tx, p *ledger.Person) string {
 // rename the people of this region, or those of a third one.
 func RenameVisitor(x *journal.Tx, p *ledger.Person) bool {
 	no, rec, named := x.FindPersonRecord(p)
-	if x.Format < ledger.FormatRoutine || rec == nil || named && !isRenewed(x, rec, p) || rec.InBook ||
+	if x.ReplaysBefore(ledger.FormatRoutine) || rec == nil || named && !isRenewed(x, rec, p) || rec.InBook ||
 		rec.Region != p.Region {
 		return false
 	}

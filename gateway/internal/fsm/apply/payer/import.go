@@ -162,7 +162,7 @@ func importRow(x *journal.Tx, row *ledger.ImportRow, run *importRun) state.Part 
 		done.Add(ledger.ImportTotals{Open: 1, WalletLeft: g.Terms.Limit})
 		addImportedGrant(x, g, row, order, rules)
 	}
-	if x.Format >= ledger.FormatCorrections {
+	if !x.ReplaysBefore(ledger.FormatCorrections) {
 		keepValues(mark, row, rules)
 	}
 	x.Store(state.KeyImport, key, mark)
@@ -194,7 +194,7 @@ func checkImport(x *journal.Tx, row *ledger.ImportRow, rules *policy.Rules) (*gr
 	}
 	facts := gatherGrantFacts(x, c, rules)
 	facts.Duplicate = x.Pairs.Get(state.JoinKey(string(facts.Payer), string(facts.Beneficiary))) != nil
-	if x.Format >= ledger.FormatCorrections {
+	if !x.ReplaysBefore(ledger.FormatCorrections) {
 		facts.PayerStanding = grant.IgnoreSuspension(facts.PayerStanding)
 		facts.BeneficiaryStanding = grant.IgnoreSuspension(facts.BeneficiaryStanding)
 	}
@@ -306,7 +306,7 @@ func replaceImportedUse(x *journal.Tx, g *ledger.GrantRecord, row *ledger.Import
 
 // NoteLostEnd remembers that a grant which a restore has lost had been revoked, so that its import cannot revive it.
 func NoteLostEnd(x *journal.Tx, home federation.Region, grantID string, cause grant.Cause) {
-	if x.Format >= ledger.FormatTakeover && x.MayHaveLostGrant(x.Now, x.Self, grantID) {
+	if !x.ReplaysBefore(ledger.FormatTakeover) && x.MayHaveLostGrant(x.Now, x.Self, grantID) {
 		x.Set(ledger.LostEndKey(home, grantID), []byte(cause))
 	}
 }

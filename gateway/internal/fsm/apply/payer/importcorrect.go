@@ -47,7 +47,7 @@ func (c *correction) isReplayed() bool { return c.replay != nil && c.changesWall
 func correctRow(x *journal.Tx, in *ledger.RowCorrection, run *importRun) state.Part {
 	key := in.New.Grant.Request.ID
 	mark := state.Load[ledger.ImportedRow](x.State, state.KeyImport, ledger.PartImportedRow+key)
-	if x.Format < ledger.FormatCorrections || mark == nil || mark.ChangeKey(key) != in.Change.Key ||
+	if x.ReplaysBefore(ledger.FormatCorrections) || mark == nil || mark.ChangeKey(key) != in.Change.Key ||
 		mark.Values != in.Old.Values {
 		return state.Part{Refused: string(code.Timeout)} // Another entry came first, so the row is compared again.
 	}
@@ -218,7 +218,7 @@ const (
 func noteOwnLimits(x *journal.Tx, c *ledger.ChangeGrant) {
 	origin := x.Grants.Get(c.GrantID).Origin
 	note := func(name string, limit *money.Amount) {
-		if x.Format >= ledger.FormatCorrections && origin != nil && limit != nil {
+		if !x.ReplaysBefore(ledger.FormatCorrections) && origin != nil && limit != nil {
 			origin.OwnLimits = ledger.AppendOnce(origin.OwnLimits, name)
 		}
 	}

@@ -39,7 +39,7 @@ func (e excess) report() state.Part {
 // in a dry run. Only a row that adds something leads to an alarm.
 func findQuotaExcess(x *journal.Tx, row *ledger.ImportRow, planned money.Amount, run *importRun) excess {
 	c, year := &row.Grant, x.BenefitYear(x.Now)
-	if x.Format < ledger.FormatCorrections || c.PayerFacts == nil || !c.PayerFacts.Known ||
+	if x.ReplaysBefore(ledger.FormatCorrections) || c.PayerFacts == nil || !c.PayerFacts.Known ||
 		run.rules.BenefitYear(row.AsOf) != year {
 		return nil
 	}
@@ -69,7 +69,7 @@ func (c *correction) addedToQuota() money.Amount {
 // ones.
 func listPeriods(x *journal.Tx, g *ledger.GrantRecord) ([]int, []int) {
 	first := date.Of(g.CreatedAt)
-	if x.Format < ledger.FormatBills {
+	if x.ReplaysBefore(ledger.FormatBills) {
 		first = x.Today()
 	}
 	var years, months []int
@@ -137,7 +137,7 @@ func findGrantExcess(x *journal.Tx, c *correction) (excess, money.Amount) {
 		own := AmountUsed(x, ledger.MonthUseKey(g.ID, month)) - usedInMonth(&c.Old, month)
 		monthly.count(own, usedInMonth(&c.Old, month), usedInMonth(&c.New, month), i == len(months)-1)
 	}
-	if x.Format >= ledger.FormatBills && single.old != single.next {
+	if !x.ReplaysBefore(ledger.FormatBills) && single.old != single.next {
 		for _, h := range listHolds(x, g) {
 			single.count(h.Counted, 0, 0, false)
 		}
@@ -225,7 +225,7 @@ func addOtherExcess(x *journal.Tx, grantID string, grown money.Amount) money.Amo
 // raiseExcess takes the present excess. It adds what has been refunded of an earlier one, because only a larger amount
 // changes an alarm.
 func raiseExcess(x *journal.Tx, grantID string, amount money.Amount) {
-	if x.Format < ledger.FormatBills || amount <= 0 {
+	if x.ReplaysBefore(ledger.FormatBills) || amount <= 0 {
 		return
 	}
 	if earlier := findEarlierExcess(x, grantID); earlier != nil {
@@ -240,7 +240,7 @@ func raiseExcess(x *journal.Tx, grantID string, amount money.Amount) {
 
 // raisePaidTwice raises an alarm for each payment of this region's payers for a year that the old system has paid.
 func raisePaidTwice(x *journal.Tx, beneficiary string, paid ledger.PaidYear) {
-	if x.Format < ledger.FormatBills {
+	if x.ReplaysBefore(ledger.FormatBills) {
 		return
 	}
 	thisYear := date.YearOf(x.Now)

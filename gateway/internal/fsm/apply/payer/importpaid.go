@@ -56,7 +56,7 @@ func countSpending(
 	} else if isFinal { // It may have waited under another key.
 		sum.Reserved = sum.Reserved.Less(unspent)
 	}
-	if x.Format >= ledger.FormatCorrections && last != nil && !isRepeated {
+	if !x.ReplaysBefore(ledger.FormatCorrections) && last != nil && !isRepeated {
 		recount(sum, spent, unspent, isFinal)
 	}
 	switch {
@@ -87,7 +87,7 @@ func recount(sum *ledger.ImportedSpending, spent, unspent money.Amount, isFinal 
 // markCounted remembers what a row without a grant has added to a sum.
 func markCounted(x *journal.Tx, row *ledger.ImportRow, sum *ledger.ImportedSpending, counted ledger.CountedRow) {
 	key := row.Grant.Request.ID
-	if x.Format < ledger.FormatCorrections {
+	if x.ReplaysBefore(ledger.FormatCorrections) {
 		counted.Year, counted.Spent = 0, 0
 	} else if !row.IsPartial && !row.Grant.Standing.Known && len(sum.Unidentified) < ledger.ImportRowsMax {
 		sum.Unidentified = ledger.AppendOnce(sum.Unidentified, key)
@@ -100,7 +100,7 @@ func markCounted(x *journal.Tx, row *ledger.ImportRow, sum *ledger.ImportedSpend
 // consent replaces it. A dry run has no importID, and changes nothing.
 func forgetRejected(x *journal.Tx, row *ledger.ImportRow, importID string, rules *policy.Rules) money.Amount {
 	c := &row.Grant
-	if x.Format < ledger.FormatCorrections || !x.PersonStanding(&c.Payer, c.PayerFacts).Known {
+	if x.ReplaysBefore(ledger.FormatCorrections) || !x.PersonStanding(&c.Payer, c.PayerFacts).Known {
 		return 0
 	}
 	payer, year := x.PersonNumber(&c.Payer), rules.BenefitYear(row.AsOf)
@@ -169,7 +169,7 @@ func repeatsImportedPair(x *journal.Tx, row *ledger.ImportRow) bool {
 // keepPaidYears stores the paid years of a beneficiary whose home has confirmed the identity. A row that is
 // not imported yet replaces the years that it has stated before.
 func keepPaidYears(x *journal.Tx, row *ledger.ImportRow, isImported bool) {
-	if x.Format >= ledger.FormatCorrections && !isImported && len(row.Grant.Beneficiary.Sealed) > 0 &&
+	if !x.ReplaysBefore(ledger.FormatCorrections) && !isImported && len(row.Grant.Beneficiary.Sealed) > 0 &&
 		(row.Grant.Standing.Known || !row.HasRecentPremium(x.Today())) {
 		lowerPaidYears(x, x.PersonNumber(&row.Grant.Beneficiary), row, nil)
 	}
@@ -199,7 +199,7 @@ func raisePaidYears(x *journal.Tx, no string, row *ledger.ImportRow) {
 		keepPaidYear(x, no, paid)
 		raisePaidTwice(x, no, paid)
 		key := paidRowsKey(no, paid.Purpose) + row.Grant.Request.ID
-		if x.Format >= ledger.FormatCorrections && paid.Year > loadPaidYear(x, key).Year {
+		if !x.ReplaysBefore(ledger.FormatCorrections) && paid.Year > loadPaidYear(x, key).Year {
 			x.Store(state.KeyImport, key, &paid)
 		}
 	}
@@ -252,7 +252,7 @@ func CopyPaidYears(x *journal.Tx, from, to string) {
 
 // LastPaidBeforeImport returns the last year for which this region's old system has paid a person's premium, or 0.
 func LastPaidBeforeImport(x *journal.Tx, no string, p policy.Purpose) int {
-	if x.Format < ledger.FormatTakeover {
+	if x.ReplaysBefore(ledger.FormatTakeover) {
 		return 0
 	}
 	return loadPaidYear(x, ledger.PaidYearKey(no, p)).Year

@@ -34,7 +34,7 @@ func rejectUnapproved(row *ledger.ImportRow, fault error) state.Part {
 func pendingKey(id string) []byte { return state.Key(state.KeyImport, ledger.PartPendingRows+id) }
 
 func forgetPending(x *journal.Tx, id string) {
-	if x.Format >= ledger.FormatBills {
+	if !x.ReplaysBefore(ledger.FormatBills) {
 		x.Delete(pendingKey(id))
 	}
 }

@@ -45,7 +45,7 @@ func rebuildOwnPage(x *journal.Tx, now time.Time, after string) string {
 		after = last.After
 	}
 	next, _ := sendGrantPage(x, x.Self, after)
-	if x.Format >= ledger.FormatCorrections {
+	if !x.ReplaysBefore(ledger.FormatCorrections) {
 		x.Store(state.KeyMeta, ledger.MetaOwnIndex, &ledger.RebuildRecord{Peer: x.Self, Began: now, After: next})
 	}
 	return next

@@ -24,7 +24,7 @@ import (
 const inheritedMax = 1000
 
 func readRefundHome(x *journal.Tx, m *wirepb.Refund) (string, bool) {
-	if home, inDoubt := wire.ReadRefundHome(m); home != "" && x.Format >= ledger.FormatCenter {
+	if home, inDoubt := wire.ReadRefundHome(m); home != "" && !x.ReplaysBefore(ledger.FormatCenter) {
 		return home, inDoubt
 	}
 	return "", false

@@ -16,7 +16,7 @@ import (
 // until such a recovery is finished. If that peer does not return, the daily check ends the grants.
 func AwaitsLostEvents(x *journal.Tx) bool {
 	h := &x.History
-	return x.Format >= ledger.FormatRoutine && (h.InRecovery() || len(h.Pending) > 0) && h.MayLackEvents(x.Now)
+	return !x.ReplaysBefore(ledger.FormatRoutine) && (h.InRecovery() || len(h.Pending) > 0) && h.MayLackEvents(x.Now)
 }
 
 // delaysEnd reports whether the end of a person's grant has to wait, and notes the person for endDelayedGrants.
@@ -38,13 +38,13 @@ func delaysBeneficiaryEnd(x *journal.Tx, rec *ledger.IndexRecord) bool {
 		backupEnd = x.History.EarliestLoss(x.Format)
 	}
 	return delaysEnd(x, rec.Beneficiary, rec.Entry.CreatedAt.After(backupEnd) ||
-		x.Format >= ledger.FormatTakeover && rec.Entry.Rank() > 0) // a grant with a rank has no known time
+		!x.ReplaysBefore(ledger.FormatTakeover) && rec.Entry.Rank() > 0) // a grant with a rank has no known time
 }
 
 // isDepartureRebuilt reports whether a recovery has marked a person of the Book whose move or death has not been
 // entered again yet. The changes of status that came before that event can then still be entered again.
 func isDepartureRebuilt(x *journal.Tx, no string) bool {
-	if x.Format < ledger.FormatRoutine || !x.History.MayLackEvents(x.Now) || DepartureEvent(x, no) == "" {
+	if x.ReplaysBefore(ledger.FormatRoutine) || !x.History.MayLackEvents(x.Now) || DepartureEvent(x, no) == "" {
 		return false
 	}
 	account, known := x.BookAccount(no)

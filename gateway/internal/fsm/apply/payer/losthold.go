@@ -51,7 +51,7 @@ func FindOrAddHold(x *journal.Tx, source federation.Region, f *ledger.HoldFacts)
 // RebuildReturn records how the refund of one of this region's holds has ended, and reports whether that was new.
 func RebuildReturn(x *journal.Tx, source federation.Region, f *ledger.RefundFacts) bool {
 	h, r := x.Holds.Get(f.HoldID), x.Returns.Get(ledger.ReturnKey(f.HoldID, f.RefundID))
-	if h == nil && r == nil && f.Home != "" && x.Format >= ledger.FormatCenter {
+	if h == nil && r == nil && f.Home != "" && !x.ReplaysBefore(ledger.FormatCenter) {
 		return rebuildInherited(x, source, f)
 	}
 	said, _ := refund.ParseState(f.State)
@@ -70,7 +70,7 @@ func RebuildReturn(x *journal.Tx, source federation.Region, f *ledger.RefundFact
 		}}
 	}
 	switch {
-	case x.Format >= ledger.FormatWallet && said == refund.Done && code.Code(f.Code) == code.AccountClosed:
+	case !x.ReplaysBefore(ledger.FormatWallet) && said == refund.Done && code.Code(f.Code) == code.AccountClosed:
 		r.RecoverEnd(at, refund.Failed, code.AccountClosed)
 		r.Suspend()
 	case h.InCore && source != x.Self && said == refund.Done: // the core system has not shown it
@@ -108,7 +108,7 @@ func noteUnattributedEnd(x *journal.Tx, h *ledger.HoldRecord) {
 // returns nil for any other id.
 func adoptForgottenHold(x *journal.Tx, id string) *ledger.HoldRecord {
 	a := x.FindAlarm(ledger.AlarmHoldForgotten, id)
-	if x.Format < ledger.FormatRecovery || a == nil || !a.IsOpen() {
+	if x.ReplaysBefore(ledger.FormatRecovery) || a == nil || !a.IsOpen() {
 		return nil
 	}
 	h := FindOrAddHold(x, x.Self, &ledger.HoldFacts{ID: id, Placed: a.Amount, PlacedAt: x.Now})
@@ -124,7 +124,7 @@ func adoptForgottenHold(x *journal.Tx, id string) *ledger.HoldRecord {
 // refund gets that of its payment, as in AcceptRefundClaim.
 func AcceptReturnClaim(x *journal.Tx, origin federation.Region, d *ledger.Difference) bool {
 	refundID, holdID := ledger.SplitRefundLegID(d.ID)
-	if x.Format < ledger.FormatRoutine || d.Kind != ledger.ObligationReturn || d.Here != "" ||
+	if x.ReplaysBefore(ledger.FormatRoutine) || d.Kind != ledger.ObligationReturn || d.Here != "" ||
 		d.There != refund.Done.String() {
 		return false
 	}
@@ -162,7 +162,7 @@ func NoteHoldEnd(x *journal.Tx, h *ledger.HoldRecord) {
 		noteUnattributedEnd(x, h)
 	}
 	switch {
-	case x.Format < ledger.FormatAlarms:
+	case x.ReplaysBefore(ledger.FormatAlarms):
 	case h.Take > h.Captured:
 		x.OpenIrregular(h.ID, ledger.IrregularShortfall, h.Origin, h.Take-h.Captured)
 	case h.Take == 0 && h.Captured > 0:

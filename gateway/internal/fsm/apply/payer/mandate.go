@@ -57,7 +57,7 @@ func MakeMandate(x *journal.Tx, now time.Time, c *ledger.MakeMandate) state.Outc
 	forgetMandates(x, rec)
 	x.PublishMandate(g, &m)
 	x.Set(ledger.MandateKey(m.ID), []byte(g.ID))
-	if c.Unchecked && x.Format >= ledger.FormatRoutine {
+	if c.Unchecked && !x.ReplaysBefore(ledger.FormatRoutine) {
 		QueuePeerCheck(x, g.BeneficiaryRegion, m.ID)
 	}
 	SendMandateNotice(x, g, rec, &rec.List[len(rec.List)-1])
@@ -185,10 +185,10 @@ func HandleMandateResult(x *journal.Tx, now time.Time, peer federation.Region, m
 		return
 	}
 	most := rec.List[i].MaxAmount
-	if x.Format >= ledger.FormatBills && r.Code == code.PaymentLimit && most > 0 && r.Amount > most {
+	if !x.ReplaysBefore(ledger.FormatBills) && r.Code == code.PaymentLimit && most > 0 && r.Amount > most {
 		r.Code = ledger.MandateLimit
 	}
-	rec.List[i].KeepResult(r, x.Format >= ledger.FormatAlarms)
+	rec.List[i].KeepResult(r, !x.ReplaysBefore(ledger.FormatAlarms))
 	if slices.Contains(rec.List[i].Results, r) {
 		x.PublishPremium(g, m.GetMandateId(), r)
 	}

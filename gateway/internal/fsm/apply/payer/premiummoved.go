@@ -44,9 +44,9 @@ func IndexPremium(x *journal.Tx, premium string) string {
 }
 
 // AnnouncePremiums sends the hints of a person whose insurance at a home has ended. A payer's region does that in
-// place of a home that has sent none, because it runs an earlier release.
+// place of a home that has sent none, as in the stored messages of earlier releases.
 func AnnouncePremiums(x *journal.Tx, no string, home federation.Region, e grant.Event) {
-	if x.Format < ledger.FormatRoutine || e == grant.EventDied || x.Directory == nil {
+	if x.ReplaysBefore(ledger.FormatRoutine) || e == grant.EventDied || x.Directory == nil {
 		return
 	}
 	for _, premium := range ListRecentPremiums(x, no) {
@@ -93,16 +93,16 @@ func QueuePeerCheck(x *journal.Tx, region, subject string) {
 // admitPremiumHold notes a hold for a premium, unless that year is paid at another home of the beneficiary. Between
 // payments at one home, its register decides.
 func admitPremiumHold(x *journal.Tx, h *ledger.HoldRecord, g *ledger.GrantRecord, year int) bool {
-	if x.Format < ledger.FormatRoutine || !h.Purpose.Premium() {
+	if x.ReplaysBefore(ledger.FormatRoutine) || !h.Purpose.Premium() {
 		return true
 	}
-	if year = AcceptYear(x, year); year == 0 { // an older release names no year
+	if year = AcceptYear(x, year); year == 0 { // a message of an older release names no year
 		year = ledger.InsuredYear(x.Rules, h.Purpose, x.Now)
 	}
 	premium := ledger.PremiumKey(h.Purpose, year, string(g.Beneficiary))
 	if g.BeneficiaryRegion != string(x.Self) && IsPremiumTaken(x, premium) ||
 		hasMandatePaidElsewhere(x, g, h.Purpose, year) ||
-		x.Format >= ledger.FormatTakeover && year <= LastPaidBeforeImport(x, string(g.Beneficiary), h.Purpose) {
+		!x.ReplaysBefore(ledger.FormatTakeover) && year <= LastPaidBeforeImport(x, string(g.Beneficiary), h.Purpose) {
 		return false
 	}
 	for _, key := range x.ListKeys(ledger.RegisterKey(ledger.KeyPremiumHold, premium), ledger.PageMax) {
@@ -151,7 +151,7 @@ func IsPremiumTaken(x *journal.Tx, premium string) bool {
 
 // AcceptYear returns an insured year, or 0 if it is invalid or the data format has no place for it.
 func AcceptYear(x *journal.Tx, year int) int {
-	if x.Format < ledger.FormatWallet || !ledger.IsInsuredYear(year, x.Today()) {
+	if x.ReplaysBefore(ledger.FormatWallet) || !ledger.IsInsuredYear(year, x.Today()) {
 		return 0
 	}
 	return year

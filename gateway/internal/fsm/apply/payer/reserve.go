@@ -55,7 +55,7 @@ func gatherReserveFacts(
 	case x.Config.Book != nil:
 		account, known = x.BookAccount(payer)
 		used = reserveDebts(x, &account, payer, newGrant)
-	case x.Format < ledger.FormatCovers:
+	case x.ReplaysBefore(ledger.FormatCovers):
 		return policy.LimitFacts{}, code.Refuse(code.NotSupported, "/funding")
 	case told != nil:
 		account, known = told.Account(), told.Known
@@ -78,7 +78,7 @@ func gatherReserveFacts(
 func checkFirstAmount(x *journal.Tx, payer string, c *ledger.MakeGrant, rules *policy.Rules) error {
 	rememberBalance(x, payer, c.PayerFacts)
 	switch {
-	case x.Format < ledger.FormatWallet && (c.Terms.IsEmptyWallet() || c.Terms.MonthlyLimit != 0):
+	case x.ReplaysBefore(ledger.FormatWallet) && (c.Terms.IsEmptyWallet() || c.Terms.MonthlyLimit != 0):
 		return code.Refuse(code.InvalidRequest, "/limit")
 	case c.Terms.Limit == 0:
 		return nil
@@ -97,13 +97,13 @@ func createReserve(x *journal.Tx, now time.Time, g *ledger.GrantRecord, rules *p
 	g.Reserve.Year = x.BenefitYear(now)
 	if x.Config.Book == nil {
 		x.Covers.Put(g.ID, &ledger.Cover{GrantID: g.ID})
-		if x.Format >= ledger.FormatRoutine && g.Terms.Limit > 0 && !repeatsLostWallet(x, g) {
+		if !x.ReplaysBefore(ledger.FormatRoutine) && g.Terms.Limit > 0 && !repeatsLostWallet(x, g) {
 			requestFirstAmount(x, g, rules.RetainedFloor)
 			return
 		}
 	}
 	resizeReserve(x, now, g, g.Terms.Limit)
-	if x.Format >= ledger.FormatWallet && g.Terms.Limit > 0 {
+	if !x.ReplaysBefore(ledger.FormatWallet) && g.Terms.Limit > 0 {
 		CountTopUp(x, g, date.Of(now), 1)
 		announceTopUp(x, g, g.FirstTopUp(g.Terms.Limit))
 	}
@@ -148,7 +148,7 @@ func resizeReserve(x *journal.Tx, now time.Time, g *ledger.GrantRecord, left mon
 // function is called. That money was shared while the payer was insured.
 func allowBackingHold(x *journal.Tx, account string) func() {
 	a, known := x.BookAccount(account)
-	if x.Format < ledger.FormatRoutine || !known || mayGiveMoney(a) {
+	if x.ReplaysBefore(ledger.FormatRoutine) || !known || mayGiveMoney(a) {
 		return func() {}
 	}
 	set := func(scheme, status int) {
@@ -194,7 +194,7 @@ func refillReserve(x *journal.Tx, now time.Time, h *ledger.HoldRecord, amount mo
 		return
 	}
 	account, ok := x.BookAccount(h.Account)
-	if !ok || x.Format < ledger.FormatRoutine && !mayGiveMoney(account) {
+	if !ok || x.ReplaysBefore(ledger.FormatRoutine) && !mayGiveMoney(account) {
 		return
 	}
 	returnToReserve(x, g, h, amount)

@@ -69,7 +69,7 @@ func drawReserve(x *journal.Tx, g *ledger.GrantRecord, h *ledger.HoldRecord, amo
 
 // addQuotaYears makes what a hold has drawn count in the years of its top-ups.
 func addQuotaYears(x *journal.Tx, h *ledger.HoldRecord, drawn []ledger.YearAmount) {
-	if x.Format < ledger.FormatRoutine ||
+	if x.ReplaysBefore(ledger.FormatRoutine) ||
 		!slices.ContainsFunc(drawn, func(p ledger.YearAmount) bool { return p.Year != h.Year }) {
 		return
 	}

@@ -73,7 +73,7 @@ func rejectRefund(x *journal.Tx, r *ledger.ReturnRecord, reason code.Code) {
 // has lost the first refund and reused its ID. That request fails, and the stored refund does not change.
 func repeatRefundAnswer(x *journal.Tx, r *ledger.ReturnRecord, amount money.Amount) {
 	answer := r.Return
-	if x.Format >= ledger.FormatRecovery && amount != r.Amount && r.State != refund.ReturnFailed {
+	if !x.ReplaysBefore(ledger.FormatRecovery) && amount != r.Amount && r.State != refund.ReturnFailed {
 		x.ReportViolation(federation.Region(r.Origin), ledger.ViolationRefund, r.RefundID)
 		answer.State = refund.ReturnFailed
 		answer.Code = code.Conflict

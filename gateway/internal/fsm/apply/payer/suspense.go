@@ -17,7 +17,7 @@ import (
 // suspendRefusedReturn keeps the money of a return that a closed account has just permanently rejected. The actions
 // are those of that rejection, and they are returned unchanged.
 func suspendRefusedReturn(x *journal.Tx, r *ledger.ReturnRecord, actions []refund.Action) []refund.Action {
-	if x.Format >= ledger.FormatWallet && len(actions) > 0 {
+	if !x.ReplaysBefore(ledger.FormatWallet) && len(actions) > 0 {
 		r.Suspend()
 	}
 	return actions
@@ -57,12 +57,13 @@ func SettleSuspense(x *journal.Tx, now time.Time, i *ledger.Irregular, c *ledger
 	case findSuspenseReturn(x, i.ID).IsPending():
 		return journal.RefuseState("The item is being returned to the account. Do not pay it out. See gateway payment stuck.",
 			"该款项正在退回账户，请勿清退。请查看 gateway payment stuck。")
-	case i.End == "" && c.End == ledger.EndReturned && x.Format >= ledger.FormatCorrections:
+	case i.End == "" && c.End == ledger.EndReturned && !x.ReplaysBefore(ledger.FormatCorrections):
 		return returnSuspense(x, i, c.Reference)
 	case i.End != "" || c.End != ledger.EndPaid:
 		return journal.RefuseState("A suspense item is settled only once, as paid. See gateway clearing show.",
 			"挂账款项只能以 paid 了结一次，请查看 gateway clearing show。")
-	case x.Format >= ledger.FormatCorrections && alarm != nil && alarm.IsOpen() && alarm.Peer == "": // not a peer's claim
+	case !x.ReplaysBefore(ledger.FormatCorrections) && alarm != nil && alarm.IsOpen() &&
+		alarm.Peer == "": // not a peer's claim
 		return journal.RefuseState("The alarm recovery_incomplete says that this item was returned. Settle it as returned.",
 			"告警 recovery_incomplete 表明该款项已退回账户，请以 returned 了结。")
 	}

@@ -85,7 +85,7 @@ func ApplySuspenseResult(x *journal.Tx, _ time.Time, c *ledger.SuspenseResult) s
 
 func completeSuspenseReturn(x *journal.Tx, r *ledger.SuspenseReturn) {
 	r.Done = true
-	if x.Format >= ledger.FormatBills {
+	if !x.ReplaysBefore(ledger.FormatBills) {
 		r.Ended = x.Now.Unix()
 	}
 	keepSuspenseReturn(x, r, time.Time{})

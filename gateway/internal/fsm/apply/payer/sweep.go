@@ -25,7 +25,8 @@ func SweepGrants(x *journal.Tx, now time.Time, c *ledger.SweepGrants) state.Outc
 		x.Fail(err)
 		return state.Outcome{}
 	}
-	isOutdated := x.Format >= ledger.FormatTakeover && c.Approved != s.Approved // operators may have corrected the data
+	// Operators may have corrected the data.
+	isOutdated := !x.ReplaysBefore(ledger.FormatTakeover) && c.Approved != s.Approved
 	if s.Side == 0 && !s.IsDue(c.Day) || isOutdated {
 		return state.Refuse(code.WrongState)
 	}
@@ -36,7 +37,7 @@ func SweepGrants(x *journal.Tx, now time.Time, c *ledger.SweepGrants) state.Outc
 	}
 	s.Seen += c.Seen
 	ends := c.Ends[:min(len(c.Ends), ledger.PageMax)]
-	if x.Format >= ledger.FormatRoutine {
+	if !x.ReplaysBefore(ledger.FormatRoutine) {
 		ends = selectEnds(x, &s, c, ends)
 	}
 	for _, id := range ends {

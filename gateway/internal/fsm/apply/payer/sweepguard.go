@@ -47,7 +47,7 @@ func countMissing(x *journal.Tx, s *ledger.SweepRecord, c *ledger.SweepGrants) [
 // mustStatusLast reports whether only an external core system says that a person's insurance has ended. The statuses of
 // the Book and life events are the operators' own entries.
 func mustStatusLast(x *journal.Tx, no string) bool {
-	return x.Format >= ledger.FormatCorrections && x.Config.Book == nil && x.Departure(no) == nil
+	return !x.ReplaysBefore(ledger.FormatCorrections) && x.Config.Book == nil && x.Departure(no) == nil
 }
 
 // selectEnds returns the grants of a page that end now. The guard also sees a grant when its wait begins, so that
@@ -116,10 +116,10 @@ func ForgetMissing(x *journal.Tx, _ time.Time, c *ledger.ForgetMissing) state.Ou
 
 // MarkFound deletes a person's MissingPerson records, if there are any.
 func MarkFound(x *journal.Tx, no string) {
-	if x.Format >= ledger.FormatRoutine {
+	if !x.ReplaysBefore(ledger.FormatRoutine) {
 		x.Remove(state.KeySweep, ledger.PartMissing+no)
 	}
-	if x.Format >= ledger.FormatCorrections {
+	if !x.ReplaysBefore(ledger.FormatCorrections) {
 		x.Remove(state.KeySweep, ledger.MissingPart(ledger.SweepPayers)+no)
 		x.Remove(state.KeySweep, ledger.MissingPart(ledger.SweepBeneficiaries)+no)
 	}
@@ -175,7 +175,7 @@ func areEndsWithheld(x *journal.Tx) bool {
 // admitEnds counts grants that a payment is about to end, and reports whether it may. Beyond a few a day, they are left
 // to the daily check, which sees how many there are in all.
 func admitEnds(x *journal.Tx, person string, grants int) bool {
-	if x.Format < ledger.FormatRoutine || grants == 0 || x.Departure(person) != nil {
+	if x.ReplaysBefore(ledger.FormatRoutine) || grants == 0 || x.Departure(person) != nil {
 		return true
 	}
 	if mustStatusLast(x, person) {

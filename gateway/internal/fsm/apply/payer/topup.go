@@ -52,7 +52,7 @@ func MakeTopUp(x *journal.Tx, now time.Time, c *ledger.MakeTopUp) state.Outcome 
 		return journal.RefusalOf(err)
 	}
 	// An imported wallet keeps the year of its remainder, which a correction may raise.
-	if g.Terms.Limit == 0 && g.Reserve.TopUps == 0 && (g.Origin == nil || x.Format < ledger.FormatCorrections) {
+	if g.Terms.Limit == 0 && g.Reserve.TopUps == 0 && (g.Origin == nil || x.ReplaysBefore(ledger.FormatCorrections)) {
 		g.Reserve.Year = t.Year
 	}
 	addTopUp(x, g, t)

@@ -130,7 +130,7 @@ func FormerMasksKey(masks string) []byte {
 
 // RememberMasks is called before a person's name or number changes.
 func RememberMasks(x *journal.Tx, no string) {
-	if x.Format < ledger.FormatRoutine || !x.TracksDoubts() && !x.History.InRecovery() {
+	if x.ReplaysBefore(ledger.FormatRoutine) || !x.TracksDoubts() && !x.History.InRecovery() {
 		return
 	}
 	masks := x.View().DigestMasks(x.Persons.Get(no), ledger.PayerMasksBytes)

@@ -19,15 +19,15 @@ const returnWait = 10 * time.Second
 // reportWalletEnd reports what a wallet has returned at its end. It returns false if the report has to wait.
 func reportWalletEnd(x *journal.Tx, g *ledger.GrantRecord, amount money.Amount) bool {
 	r := &g.Reserve
-	if x.Format >= ledger.FormatRoutine { // No top-up will settle the overdraft now.
+	if !x.ReplaysBefore(ledger.FormatRoutine) { // No top-up will settle the overdraft now.
 		amount, r.Overdrawn = amount-r.Overdrawn, 0
 	}
-	if x.Format >= ledger.FormatWallet && (x.History.InRecovery() || len(x.History.Pending) > 0) {
+	if !x.ReplaysBefore(ledger.FormatWallet) && (x.History.InRecovery() || len(x.History.Pending) > 0) {
 		r.ReportWaits, r.Unreported = true, r.Unreported+amount
 		return false
 	}
 	amount, r.ReportWaits, r.Unreported = amount+r.Unreported, false, 0
-	if x.Format >= ledger.FormatRoutine {
+	if !x.ReplaysBefore(ledger.FormatRoutine) {
 		r.Unreported = min(amount, 0)
 	}
 	x.PublishWalletReturn(g, g.ID, amount)
@@ -55,7 +55,7 @@ func ReportLateReturn(x *journal.Tx, g *ledger.GrantRecord, amount money.Amount)
 // isWalletClosed reports whether a wallet moves no more money. One whose last day has passed stays open until it
 // has returned its money, so that it accounts for refunds and for the payments that a recovery rebuilds.
 func isWalletClosed(x *journal.Tx, now time.Time, g *ledger.GrantRecord) bool {
-	if x.PacesEnds || x.Format >= ledger.FormatRoutine && x.History.InRecovery() {
+	if x.PacesEnds || !x.ReplaysBefore(ledger.FormatRoutine) && x.History.InRecovery() {
 		return g.Status.Final()
 	}
 	return g.EffectiveStatus(date.Of(now)).Final()

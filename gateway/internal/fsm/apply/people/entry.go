@@ -96,7 +96,7 @@ func (p *entryPoster) postEntry(e *ledger.Entry) state.Part {
 	switch {
 	case known != nil && e.Renamed != nil && (rec == nil || rec.Name != p.nameToken(e.Renamed)):
 		return state.Part{Refused: string(adapters.ReasonConflict)} // only the present name can be compared
-	case known != nil && p.x.Format >= ledger.FormatTakeover && known.IsReusedBy(e):
+	case known != nil && !p.x.ReplaysBefore(ledger.FormatTakeover) && known.IsReusedBy(e):
 		return state.Part{Refused: string(adapters.ReasonConflict)}
 	case known != nil:
 		return known.RepeatResult(e, no)
@@ -118,7 +118,7 @@ func (p *entryPoster) postEntry(e *ledger.Entry) state.Part {
 // release 0.2.0 read a cell that shows 000123 as 123.
 func (p *entryPoster) findTwin(e *ledger.Entry, person string) *ledger.EntryRecord {
 	trimmed := ledger.TrimZeros(e.Number)
-	if p.x.Format < ledger.FormatAlarms || trimmed == "" || e.Kind == ledger.EntryRename {
+	if p.x.ReplaysBefore(ledger.FormatAlarms) || trimmed == "" || e.Kind == ledger.EntryRename {
 		return nil
 	}
 	for _, key := range []string{trimmed, ledger.PaddedEntry + trimmed} {
@@ -169,7 +169,8 @@ func (p *entryPoster) makeEntry(
 		payer.AddUse(p.x, payer.SpendUseKey(no, p.x.BenefitYear(p.now)), made.Moved)
 	}
 	p.x.Store(state.KeyEntry, e.Number, made)
-	if trimmed := ledger.TrimZeros(e.Number); p.x.Format >= ledger.FormatAlarms && trimmed != "" && trimmed != e.Number {
+	trimmed := ledger.TrimZeros(e.Number)
+	if !p.x.ReplaysBefore(ledger.FormatAlarms) && trimmed != "" && trimmed != e.Number {
 		p.x.Store(state.KeyEntry, ledger.PaddedEntry+trimmed, made)
 	}
 	if e.Kind == ledger.EntryRename || e.Kind.NeedsTwo(e.Amount) {
@@ -211,7 +212,7 @@ func (p *entryPoster) refineRefusal(reason adapters.Reason, e *ledger.Entry, no 
 func checkEntryDrops(x *journal.Tx, c *ledger.PostEntries) bool {
 	drops, err := x.View().EntryDrops()
 	x.Fail(err)
-	return x.Format < ledger.FormatHistory || drops == c.Drops
+	return x.ReplaysBefore(ledger.FormatHistory) || drops == c.Drops
 }
 
 // findDeletedEntry returns what is known of an equal entry whose archive was deleted, or nil. The amount that a

@@ -44,7 +44,7 @@ func EnterLifeEvents(x *journal.Tx, now time.Time, c *ledger.EnterLifeEvents) st
 			x.Fail(err)
 			return state.Outcome{}
 		}
-		if c.Events[i].Kind == ledger.LifeNewName && x.Format < ledger.FormatRoutine {
+		if c.Events[i].Kind == ledger.LifeNewName && x.ReplaysBefore(ledger.FormatRoutine) {
 			part = state.Part{Refused: ledger.LifeInvalid}
 		}
 		if part == (state.Part{}) {
@@ -97,7 +97,7 @@ func liftDeparture(x *journal.Tx, now time.Time, no string, status int) {
 
 // checkReplacedNumbers rejects an import that would open a second account under a person's old identity number.
 func checkReplacedNumbers(x *journal.Tx, c *ledger.OpenAccounts) error {
-	if x.Format < ledger.FormatWallet {
+	if x.ReplaysBefore(ledger.FormatWallet) {
 		return nil
 	}
 	for i := range c.Accounts {

@@ -55,7 +55,7 @@ func mergePayer(x *journal.Tx, from, to string) {
 		g.Payer = grant.PersonRef(to)
 		x.Grants.Put(g.ID, g)
 	}
-	hasSpending := x.Format >= ledger.FormatTakeover && len(x.MoveRows(
+	hasSpending := !x.ReplaysBefore(ledger.FormatTakeover) && len(x.MoveRows(
 		state.Key(state.KeyImport, ledger.PartSpending+old), state.Key(state.KeyImport, ledger.PartSpending+next))) > 0
 	if g == nil {
 		if hasSpending {
@@ -102,7 +102,7 @@ func mergeHolds(x *journal.Tx, from, to string) {
 
 // FollowMerge moves a recalled hold that was in an archive when its payer was merged.
 func FollowMerge(x *journal.Tx, anchor []byte) {
-	if x.Format < ledger.FormatRoutine || anchor[0] != state.KeyHold {
+	if x.ReplaysBefore(ledger.FormatRoutine) || anchor[0] != state.KeyHold {
 		return
 	}
 	if h := x.Holds.Get(string(anchor[1:])); h != nil && x.Departure(h.Account).IsReplaced() {

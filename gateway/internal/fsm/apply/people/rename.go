@@ -20,8 +20,8 @@ func ConfirmName(x *journal.Tx, now time.Time, c *ledger.ConfirmName) state.Outc
 	if x.History.InRecovery() {
 		return state.Refuse(code.RegionRecovering)
 	}
-	if c.OtherForm && x.Format >= ledger.FormatTakeover {
-		// No other region is notified, because an older one would reject the form that it has accepted so far.
+	if c.OtherForm && !x.ReplaysBefore(ledger.FormatTakeover) {
+		// No other region is notified, as in every release that has written this command.
 		return state.Outcome{ID: storeForm(x, &c.Person)}
 	}
 	no := payer.StoreName(x, &c.Person)

@@ -69,7 +69,7 @@ func pointTokens(x *journal.Tx, p *ledger.Person, no string) {
 
 // IsLifeMessage reports whether a body is a well-formed NewNumber. Older data formats do not understand it.
 func IsLifeMessage(x *journal.Tx, b *wirepb.Body) bool {
-	return x.Format >= ledger.FormatWallet && b.GetNewNumber() != nil &&
+	return !x.ReplaysBefore(ledger.FormatWallet) && b.GetNewNumber() != nil &&
 		ledger.AreWithin(ledger.IDMax, b.GetNewNumber().GetGrantId())
 }
 
@@ -87,7 +87,7 @@ func HandleNewNumber(x *journal.Tx, now time.Time, peer federation.Region, m *wi
 		return
 	}
 	moveGrant(x, g, no)
-	if x.Format >= ledger.FormatRoutine && no != old {
+	if !x.ReplaysBefore(ledger.FormatRoutine) && no != old {
 		g.FormerBeneficiary = old
 	}
 	g.Persons = ledger.PersonBundle{Sealed: in.Person.Sealed, Salt: in.PersonsSalt, Digest: in.PersonsDigest}
@@ -111,7 +111,7 @@ func moveGrant(x *journal.Tx, g *ledger.GrantRecord, no string) {
 	x.Set(state.KeyOf(state.KeyByBeneficiary, no, g.ID), nil)
 	x.TouchPerson(old)
 	copyPremiumHolds(x, old, no)
-	if x.Format >= ledger.FormatTakeover {
+	if !x.ReplaysBefore(ledger.FormatTakeover) {
 		if p := x.Persons.Get(no); p != nil && p.Region == g.BeneficiaryRegion { // no home speaks for another's people
 			payer.CopyPaidYears(x, old, no)
 		}

@@ -37,8 +37,8 @@ func SetRules(x *journal.Tx, now time.Time, c *ledger.SetRules) state.Outcome {
 	if err != nil {
 		return state.Outcome{Code: code.InvalidRequest, Detail: err.Error()}
 	}
-	if x.Format < ledger.FormatWallet && rules.UsesWalletKeys() ||
-		x.Format < ledger.FormatCorrections && rules.UsesPremiumKeys() { // an older node cannot decode them
+	if x.ReplaysBefore(ledger.FormatWallet) && rules.UsesWalletKeys() ||
+		x.ReplaysBefore(ledger.FormatCorrections) && rules.UsesPremiumKeys() { // older releases could not decode them
 		return state.Refuse(code.InvalidRequest)
 	}
 	if rules.Region != string(x.Self) {
@@ -83,7 +83,7 @@ func SetRules(x *journal.Tx, now time.Time, c *ledger.SetRules) state.Outcome {
 // restartPremiumPasses retries the premiums that new rules for today change, because the season may end tonight.
 func restartPremiumPasses(x *journal.Tx, next *policy.Rules, today date.Date) {
 	before, none := x.Rules.At(today)
-	if x.Format < ledger.FormatCorrections || none != nil || next.EffectiveFrom != today {
+	if x.ReplaysBefore(ledger.FormatCorrections) || none != nil || next.EffectiveFrom != today {
 		return
 	}
 	for _, p := range next.Premiums {
@@ -167,7 +167,7 @@ func hasHolds(x *journal.Tx) bool {
 // would take the next premium of every mandate. A region that has always collected that early may continue.
 func checkSeasons(x *journal.Tx, next *policy.Rules) error {
 	before, none := x.Rules.At(min(next.EffectiveFrom, x.Today()))
-	if x.Format < ledger.FormatRoutine || none != nil {
+	if x.ReplaysBefore(ledger.FormatRoutine) || none != nil {
 		return nil //nolint:nilerr // a region's first rules extend nothing
 	}
 	for _, p := range next.Premiums {

@@ -114,13 +114,13 @@ func mayBePatient(x *journal.Tx, p *ledger.PaymentRecord, no string) bool {
 		return p.Beneficiary.Number == no
 	}
 	who := x.Persons.Get(no)
-	return x.Format < ledger.FormatRoutine || who == nil || p.Beneficiary.MaskedNumber == "" ||
+	return x.ReplaysBefore(ledger.FormatRoutine) || who == nil || p.Beneficiary.MaskedNumber == "" ||
 		mayBeSameNumber(x, who.MaskedNumber, p.Beneficiary.MaskedNumber)
 }
 
 // mayBeSameNumber compares two masked numbers.
 func mayBeSameNumber(x *journal.Tx, a, b string) bool {
-	return a == b || x.Format >= ledger.FormatTakeover && person.MayBeSameNumber(a, b)
+	return a == b || !x.ReplaysBefore(ledger.FormatTakeover) && person.MayBeSameNumber(a, b)
 }
 
 // AttributeHold gives a recovered hold the grant that two operators name.
@@ -158,7 +158,7 @@ func AttributeHold(x *journal.Tx, _ time.Time, named *ledger.AttributeHold) stat
 	if !payer.AttributeAndStore(x, h, c.GrantID) {
 		return refuseDebit(x, string(x.Grants.Get(c.GrantID).Payer))
 	}
-	if x.Format >= ledger.FormatRoutine {
+	if !x.ReplaysBefore(ledger.FormatRoutine) {
 		x.Set(payer.UnprovenKey(h.ID), nil)
 	}
 	return state.Accept(h.ID)
@@ -204,7 +204,7 @@ func addMasks(x *journal.Tx, d *ledger.HoldDoubt, n *ledger.HoldNote) {
 // isOfAnotherPayer reports whether the masks show that a hold in the Book is not on the account of a grant's payer. The
 // Book cannot undo a wrong attribution. Only the number is compared, because a lost name may not be entered again.
 func isOfAnotherPayer(x *journal.Tx, h *ledger.HoldRecord, g *ledger.GrantRecord) bool {
-	if x.Format < ledger.FormatRoutine || h.InCore || h.Payer == "" {
+	if x.ReplaysBefore(ledger.FormatRoutine) || h.InCore || h.Payer == "" {
 		return false
 	}
 	ids, err := x.View().ListPayersHolds(string(g.Payer))

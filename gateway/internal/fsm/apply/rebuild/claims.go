@@ -43,7 +43,7 @@ func acceptClaims(x *journal.Tx, peer federation.Region) {
 
 func isRefundOfThirdRegion(x *journal.Tx, peer federation.Region, id string) bool {
 	_, holdID := ledger.SplitRefundLegID(id)
-	return x.Format >= ledger.FormatRoutine && holdID != "" && !ledger.IsIDOf("h", holdID, peer) &&
+	return !x.ReplaysBefore(ledger.FormatRoutine) && holdID != "" && !ledger.IsIDOf("h", holdID, peer) &&
 		!ledger.IsIDOf("h", holdID, x.Self)
 }
 
@@ -104,8 +104,8 @@ func adoptClaimedHold(x *journal.Tx, id string) *ledger.HoldRecord {
 // suspectClaimedLeg holds back the retry of a payment that a peer claims, even if Kafka has lost its trace.
 func suspectClaimedLeg(x *journal.Tx, peer federation.Region, d *ledger.Difference) {
 	id, isHold := payment.OfHold(d.ID)
-	if x.Format >= ledger.FormatRoutine && x.History.IsUnsettled(peer) && d.Kind == ledger.ObligationLeg && d.Here == "" &&
-		d.AmountThere > 0 && isHold && ledger.IsIDOf("p", id, x.Self) {
+	if !x.ReplaysBefore(ledger.FormatRoutine) && x.History.IsUnsettled(peer) && d.Kind == ledger.ObligationLeg &&
+		d.Here == "" && d.AmountThere > 0 && isHold && ledger.IsIDOf("p", id, x.Self) {
 		visit.KeepSuspect(x, peer, id)
 	}
 }

@@ -53,7 +53,7 @@ func rebuildHold(x *journal.Tx, source federation.Region, f *ledger.HoldFacts) b
 
 // addProvenRequest adds a peer's hold request. It also corrects operators who have named another grant meanwhile.
 func addProvenRequest(x *journal.Tx, h *ledger.HoldRecord, v *ledger.Visit) {
-	if v.GrantID == "" || h.GrantID != "" && (x.Format < ledger.FormatRoutine || h.Purpose != "") {
+	if v.GrantID == "" || h.GrantID != "" && (x.ReplaysBefore(ledger.FormatRoutine) || h.Purpose != "") {
 		return
 	}
 	if g := payer.FindNamedGrant(x, v.GrantID); g != nil && g.ID != h.GrantID && mayCorrect(x, h) {
@@ -117,7 +117,7 @@ func RegisterLostPremiums(x *journal.Tx, rec *ledger.IndexRecord) {
 // returns. The result is false for any other source. The backup's directory may not name the successor yet, but this
 // region's own request does.
 func findReceiver(x *journal.Tx, source federation.Region, paid *payment.Leg, f *ledger.RefundFacts) (string, bool) {
-	if paid.Region == string(source) || x.Format < ledger.FormatCenter {
+	if paid.Region == string(source) || x.ReplaysBefore(ledger.FormatCenter) {
 		return "", paid.Region == string(source)
 	}
 	r := x.Refunds.Get(f.RefundID)

@@ -89,7 +89,7 @@ func rebuildGrant(x *journal.Tx, home federation.Region, n *wirepb.GrantNotice) 
 		g.Status, g.Cause, g.ChangedAt = status, payer.CauseWithEvent(x, grant.Cause(n.GetEndCause()), n.GetEndEvent()), x.Now
 		g.Terms.PerPaymentLimit, g.Terms.AnnualLimit = payer.ParseLimit(n.GetPerPaymentLimit()),
 			payer.ParseLimit(n.GetAnnualLimit())
-		if x.Format >= ledger.FormatWallet {
+		if !x.ReplaysBefore(ledger.FormatWallet) {
 			g.Terms.MonthlyLimit = payer.ParseLimit(n.GetMonthlyLimit())
 		}
 		g.Terms.ValidUntil, _ = date.Parse(n.GetValidUntil()) // an empty date means that the grant has no end

@@ -74,7 +74,7 @@ func carryOver(x *journal.Tx, peer federation.Region, before, next *ledger.LinkR
 			next.Auto.LostFrom = time.Time{}
 		}
 	}
-	if x.Format >= ledger.FormatRecovery && before != nil && before.HasOpenDifferences() {
+	if !x.ReplaysBefore(ledger.FormatRecovery) && before != nil && before.HasOpenDifferences() {
 		next.DifferenceCount = before.DifferenceCount
 		return
 	}
@@ -125,7 +125,7 @@ func keepDifference(x *journal.Tx, peer federation.Region, r *ledger.LinkRecover
 	if !twice {
 		r.DifferenceCount++
 	}
-	if twice && x.Format >= ledger.FormatRecovery || !twice && r.DifferenceCount <= ledger.DifferencesMax {
+	if twice && !x.ReplaysBefore(ledger.FormatRecovery) || !twice && r.DifferenceCount <= ledger.DifferencesMax {
 		x.Set(key, record.Encode(d))
 		suspectClaimedLeg(x, peer, d)
 	}

@@ -21,7 +21,7 @@ const overtakeEvery = 10 * time.Second
 // chooseFollowingEpoch returns this side's epoch when it follows a peer's recovery. These nodes may have been replaced
 // without knowing it. Their successors began with the time as their epoch, so the next number stays below that.
 func chooseFollowingEpoch(x *journal.Tx, link *ledger.LinkRecord, c *ledger.FollowRecovery) uint64 {
-	if x.Format < ledger.FormatRoutine {
+	if x.ReplaysBefore(ledger.FormatRoutine) {
 		return max(c.OwnEpoch, link.Out.Epoch+1)
 	}
 	return link.Out.Epoch + 1
@@ -32,7 +32,7 @@ func chooseFollowingEpoch(x *journal.Tx, link *ledger.LinkRecord, c *ledger.Foll
 func OvertakeOldNodes(
 	x *journal.Tx, now time.Time, peer federation.Region, link *ledger.LinkRecord, p *ledger.Parcel,
 ) bool {
-	if x.Format < ledger.FormatRoutine || !link.IsRecovering() || !slices.Contains(x.History.Unsettled, peer) {
+	if x.ReplaysBefore(ledger.FormatRoutine) || !link.IsRecovering() || !slices.Contains(x.History.Unsettled, peer) {
 		return false
 	}
 	epoch := func(at time.Time) uint64 { return uint64(max(at.UnixMicro(), 0)) } //nolint:gosec // not negative

@@ -78,7 +78,7 @@ func BeginRecovery(x *journal.Tx, now time.Time, c *ledger.BeginRecovery) state.
 // lost day was deposited.
 func reportLostDays(x *journal.Tx, now time.Time) {
 	first, last := date.Of(x.History.LostFrom), date.Of(now)-1
-	if x.Format >= ledger.FormatCenter && first <= last {
+	if !x.ReplaysBefore(ledger.FormatCenter) && first <= last {
 		x.RaiseAlarm(ledger.AlarmDaysUnchecked,
 			first.String()+"/"+last.String()+"/"+strconv.FormatUint(x.History.Generation, 10))
 	}
@@ -210,7 +210,7 @@ func FollowRecovery(x *journal.Tx, now time.Time, c *ledger.FollowRecovery) stat
 
 // endDelayedGrants ends the grants of the people who are still marked when no more lost events are expected.
 func endDelayedGrants(x *journal.Tx, now time.Time) {
-	if x.Format < ledger.FormatRoutine || payer.AwaitsLostEvents(x) {
+	if x.ReplaysBefore(ledger.FormatRoutine) || payer.AwaitsLostEvents(x) {
 		return
 	}
 	for _, key := range x.ListKeys(state.Key(state.KeyRecovery, ledger.PartDelayedEnd), math.MaxInt) {
@@ -224,7 +224,7 @@ func endDelayedGrants(x *journal.Tx, now time.Time) {
 
 // noteSharedLoss records that a peer may have been restored before this region's recovery could compare their records.
 func noteSharedLoss(x *journal.Tx, peer federation.Region) {
-	if x.Format >= ledger.FormatRoutine && x.History.IsUnsettled(peer) {
+	if !x.ReplaysBefore(ledger.FormatRoutine) && x.History.IsUnsettled(peer) {
 		x.Store(state.KeyRecovery, ledger.PartSharedLoss, &ledger.TimeRecord{At: x.Now})
 	}
 }

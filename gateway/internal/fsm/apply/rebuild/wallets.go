@@ -15,7 +15,7 @@ import (
 
 // doubtCover notes a wallet that may have paid in the lost interval. c is nil if the wallet itself is lost.
 func doubtCover(x *journal.Tx, c *ledger.Cover, f *ledger.CoverFacts) {
-	if x.Format < ledger.FormatRoutine {
+	if x.ReplaysBefore(ledger.FormatRoutine) {
 		return
 	}
 	d := payer.FindWalletDoubt(x, f.GrantID)
@@ -53,7 +53,7 @@ func noteWallet(x *journal.Tx, n *ledger.WalletNote) {
 // measureGaps runs when the core system has been read. No call has been made since the restore, so each wallet's calls
 // are planned again, and the core system is never asked to hold money that was spent.
 func measureGaps(x *journal.Tx) {
-	if x.Format < ledger.FormatRoutine {
+	if x.ReplaysBefore(ledger.FormatRoutine) {
 		return
 	}
 	var unbacked []*ledger.Cover // the core system shows nothing of their payments

@@ -17,7 +17,7 @@ const reportedAlarmsMax = 100
 // alarm with the peer's code as its id stands for the rest, so that a peer cannot bury other alarms.
 func raiseReportedAlarm(x *journal.Tx, what, paymentID string) {
 	peer := ledger.RegionOfID(paymentID)
-	if x.Format < ledger.FormatRoutine || peer == x.Self {
+	if x.ReplaysBefore(ledger.FormatRoutine) || peer == x.Self {
 		x.RaiseAlarm(what, paymentID)
 		return
 	}

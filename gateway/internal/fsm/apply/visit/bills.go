@@ -47,7 +47,7 @@ func KeepBill(x *journal.Tx, institution, bill string, b *ledger.BillRecord) {
 func indexPayment(x *journal.Tx, p *ledger.PaymentRecord, created time.Time) {
 	entry := ledger.IDWithTime(created, p.ID)
 	x.Set(state.KeyOf(state.KeyByVisit, p.VisitID, entry), nil)
-	if x.Format < ledger.FormatHistory || !NameInBill(x, p, entry) {
+	if x.ReplaysBefore(ledger.FormatHistory) || !NameInBill(x, p, entry) {
 		x.Set(state.KeyOf(state.KeyByBill, p.Bill.ID, entry), nil)
 	}
 }
@@ -66,7 +66,7 @@ func NameInBill(x *journal.Tx, p *ledger.PaymentRecord, entry string) bool {
 
 // sumBill returns what the payments in the state hold or have captured of a bill.
 func sumBill(x *journal.Tx, institution, bill string) money.Amount {
-	if x.Format < ledger.FormatRoutine {
+	if x.ReplaysBefore(ledger.FormatRoutine) {
 		return FindBill(x, institution, bill).Used
 	}
 	return ledger.SumPaddings(bill, func(id string) *ledger.BillRecord { return FindBill(x, institution, id) })
@@ -75,7 +75,7 @@ func sumBill(x *journal.Tx, institution, bill string) money.Amount {
 // ListPaddedBill keeps a padded ID in the record of the trimmed one while it is used.
 func ListPaddedBill(x *journal.Tx, institution, bill string, used bool) {
 	trimmed := strings.TrimSpace(bill)
-	if x.Format < ledger.FormatRoutine || bill == trimmed {
+	if x.ReplaysBefore(ledger.FormatRoutine) || bill == trimmed {
 		return
 	}
 	plain := FindBill(x, institution, trimmed)
@@ -92,7 +92,7 @@ func ListPaddedBill(x *journal.Tx, institution, bill string, used bool) {
 // sumArchivedShares leaves out the payments that are in the state, because the bill's record counts them.
 func sumArchivedShares(x *journal.Tx, shares []ledger.BillShare) money.Amount {
 	var sum money.Amount
-	if x.Format < ledger.FormatHistory {
+	if x.ReplaysBefore(ledger.FormatHistory) {
 		return 0
 	}
 	for _, s := range slices.DeleteFunc(shares, func(s ledger.BillShare) bool {

@@ -15,7 +15,7 @@ import (
 
 // noteCauses records the causes of the declines from an index on. findCause may return "".
 func noteCauses(x *journal.Tx, p *ledger.PaymentRecord, from int, findCause func(d payment.Decline) code.Cause) {
-	if x.Format < ledger.FormatCauses {
+	if x.ReplaysBefore(ledger.FormatCauses) {
 		return
 	}
 	for _, d := range p.Declines[min(from, len(p.Declines)):] {
@@ -59,7 +59,7 @@ func expireLegs(x *journal.Tx, now time.Time, p *ledger.PaymentRecord) []payment
 	for i := before; i < len(p.Declines); i++ {
 		// A leg within the region crosses no link, so it can have waited only for the core system.
 		d := &p.Declines[i]
-		if x.Format >= ledger.FormatBills && d.Region == string(x.Self) && d.Code == code.RegionUnreachable {
+		if !x.ReplaysBefore(ledger.FormatBills) && d.Region == string(x.Self) && d.Code == code.RegionUnreachable {
 			d.Code = code.CoreUnavailable
 		}
 	}

@@ -45,7 +45,7 @@ func CompletePayment(x *journal.Tx, now time.Time, c *ledger.Complete) state.Out
 		return state.Refuse(code.RegionUnreachable)
 	}
 	others := sumBill(x, p.Institution, p.Bill.ID) - p.Counted + sumLostShares(x, p.Institution, p.Bill.ID)
-	if x.Format >= ledger.FormatRoutine {
+	if !x.ReplaysBefore(ledger.FormatRoutine) {
 		others += sumArchivedShares(x, c.ArchivedShares)
 	}
 	if others+p.Amount+p.CapturedSum() > p.Bill.SelfBorne-p.Bill.OwnPaid {

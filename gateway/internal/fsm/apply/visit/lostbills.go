@@ -13,7 +13,7 @@ import (
 // NoteLostBill lists a recovered payment under the tag of its bill, unless it is listed already. p may be nil.
 // If the history's ID is lost too, no bill can match the tag, so the bill remains unknown.
 func NoteLostBill(x *journal.Tx, p *ledger.PaymentRecord, tag string) {
-	if x.Format < ledger.FormatRoutine || tag == "" || p == nil || p.Recovery == nil || !p.Recovery.Lost ||
+	if x.ReplaysBefore(ledger.FormatRoutine) || tag == "" || p == nil || p.Recovery == nil || !p.Recovery.Lost ||
 		p.Recovery.BillKnown || p.Recovery.Untagged {
 		return
 	}
@@ -43,7 +43,7 @@ func laterPaymentKey(paymentID string) []byte {
 }
 
 func noteLaterPayment(x *journal.Tx, paymentID string) {
-	if x.Format >= ledger.FormatRoutine && ledger.BillTagOf(paymentID) != "" {
+	if !x.ReplaysBefore(ledger.FormatRoutine) && ledger.BillTagOf(paymentID) != "" {
 		x.Set(laterPaymentKey(paymentID), []byte(paymentID))
 	}
 }
@@ -59,7 +59,7 @@ func checkLaterPayment(x *journal.Tx, lost *ledger.PaymentRecord) {
 // reportOverpaidBill raises the alarm of a recovered payment if the bill of a payment has got more than it may. Other
 // lost payments count only if they were confirmed, because the others may have been declined before this one was made.
 func reportOverpaidBill(x *journal.Tx, lost, p *ledger.PaymentRecord) {
-	if x.Format < ledger.FormatRoutine || lost.UsedAmount() == 0 {
+	if x.ReplaysBefore(ledger.FormatRoutine) || lost.UsedAmount() == 0 {
 		return
 	}
 	counts := func(other *ledger.PaymentRecord) bool { return other.ID == lost.ID || other.SharedSum() > 0 }

@@ -27,12 +27,12 @@ func canLoseLegs(x *journal.Tx, p *ledger.PaymentRecord) bool {
 // mayHaveLostLeg reports whether a recovered payment may lack a leg permanently. Even one that was recovered as held
 // may have had a refund, if its other payer's region was restored too.
 func mayHaveLostLeg(x *journal.Tx, p *ledger.PaymentRecord) bool {
-	return x.Format >= ledger.FormatRoutine && canLoseLegs(x, p) && p.HasRoomForLeg()
+	return !x.ReplaysBefore(ledger.FormatRoutine) && canLoseLegs(x, p) && p.HasRoomForLeg()
 }
 
 // reportUncoveredRest raises an alarm if a lost leg may have covered the rest of a retried payment.
 func reportUncoveredRest(x *journal.Tx, p *ledger.PaymentRecord) {
-	mayPay := p.Confirmed > 0 || x.Format >= ledger.FormatRoutine && p.State == payment.Held
+	mayPay := p.Confirmed > 0 || !x.ReplaysBefore(ledger.FormatRoutine) && p.State == payment.Held
 	if canLoseLegs(x, p) && mayPay && p.CoveredSum() < p.Amount {
 		x.RaiseMoneyAlarm(ledger.AlarmRecoveryIncomplete, p.ID, "", p.Amount-p.CoveredSum())
 	}
@@ -72,7 +72,7 @@ func checkWaitingPayments(x *journal.Tx) {
 // have checked the payment. Another payer would otherwise receive that money. true means that the Outcome is the
 // response.
 func checkRefundOfLostLeg(x *journal.Tx, c *ledger.CreateRefund, p *ledger.PaymentRecord) (state.Outcome, bool) {
-	if x.Format < ledger.FormatRoutine || !canLoseLegs(x, p) || p.CapturedSum() == 0 {
+	if x.ReplaysBefore(ledger.FormatRoutine) || !canLoseLegs(x, p) || p.CapturedSum() == 0 {
 		return state.Outcome{}, false
 	}
 	switch a := x.FindAlarm(ledger.AlarmRecoveryIncomplete, p.ID); {

@@ -42,7 +42,7 @@ func RebuildLeg(x *journal.Tx, home federation.Region, f *ledger.LegFacts) bool 
 		NoteLostBill(x, p, ledger.BillTagOf(p.ID))
 	}
 	at, l := MarkUnsettled(x, p, f.At), p.Leg(f.ID)
-	if x.Format >= ledger.FormatRoutine && p.State == payment.Requested && !p.Recovery.Lost {
+	if !x.ReplaysBefore(ledger.FormatRoutine) && p.State == payment.Requested && !p.Recovery.Lost {
 		p.Recovery.Requesting = true
 	}
 	if p.Recovery.Lost {
@@ -127,16 +127,17 @@ func settlePayment(x *journal.Tx, now time.Time, p *ledger.PaymentRecord) {
 		at = last
 	}
 	var guessed money.Amount
-	if x.Format >= ledger.FormatRoutine {
+	if !x.ReplaysBefore(ledger.FormatRoutine) {
 		guessed = p.GiveUpReplacedLegs()
 		guessed += p.GiveUpLaterOpenLegs()
 		guessed += max(p.SumUnprovenLegs(string(x.Self)), p.SumUnconfirmedLegs())
 	}
 	effects, doubt := p.Settle(now, at, !p.Recovery.Claimed && !needsRetry(x, p))
-	if x.Format >= ledger.FormatRoutine && p.Held > p.Amount { // no source shows which of several legs was given up
+	if !x.ReplaysBefore(ledger.FormatRoutine) && p.Held > p.Amount { // no source shows which of several legs was given up
 		effects = append(effects, p.ApplyTerms(now)...)
 	}
-	if x.Format >= ledger.FormatRoutine && p.State == payment.Held && (before == payment.Requested || p.Recovery.Lost) {
+	if !x.ReplaysBefore(ledger.FormatRoutine) && p.State == payment.Held &&
+		(before == payment.Requested || p.Recovery.Lost) {
 		guessed = max(guessed, p.SumLaterOpenLegs())
 	}
 	for i := range legs {
@@ -154,7 +155,7 @@ func settlePayment(x *journal.Tx, now time.Time, p *ledger.PaymentRecord) {
 
 // needsRetry reports whether only the amount in a payment's lost request can tell which of its legs count.
 func needsRetry(x *journal.Tx, p *ledger.PaymentRecord) bool {
-	return x.Format >= ledger.FormatRoutine && p.Recovery.Lost && p.Recovery.Unsettled && p.MayHaveReplacedLeg()
+	return !x.ReplaysBefore(ledger.FormatRoutine) && p.Recovery.Lost && p.Recovery.Unsettled && p.MayHaveReplacedLeg()
 }
 
 // awaitRetryUntil returns how long a payment stays unsettled without its retry. A held payment waits until it expires.
@@ -217,7 +218,7 @@ func DescribeHold(x *journal.Tx, h *ledger.HoldRecord, purpose policy.Purpose, i
 	before := h.VisitID
 	h.Purpose, h.Institution, h.VisitID = purpose, institution, visitID
 	x.TrimVisit(h, func(key string) money.Amount { return payer.AmountUsed(x, key) })
-	if x.Format >= ledger.FormatRoutine && h.Counted > 0 {
+	if !x.ReplaysBefore(ledger.FormatRoutine) && h.Counted > 0 {
 		payer.AddUse(x, ledger.VisitUseKey(h.Account, h.Origin, before), -h.Counted)
 		payer.AddUse(x, ledger.VisitUseKey(h.Account, h.Origin, h.VisitID), h.Counted)
 	}
@@ -225,7 +226,7 @@ func DescribeHold(x *journal.Tx, h *ledger.HoldRecord, purpose policy.Purpose, i
 
 // attributeByRetry uses the request of a recovered payment for its holds in this region.
 func attributeByRetry(x *journal.Tx, p *ledger.PaymentRecord) {
-	if x.Format < ledger.FormatRoutine {
+	if x.ReplaysBefore(ledger.FormatRoutine) {
 		return
 	}
 	for _, l := range p.Legs {

@@ -44,7 +44,7 @@ func HandleMandateNotice(x *journal.Tx, now time.Time, peer federation.Region, m
 		d.Year, d.Status, d.Code = 0, "", ""
 	}
 	d.Revision, d.Active = m.GetRevision(), m.GetStatus() == ledger.MandateActive
-	if x.Format >= ledger.FormatTakeover {
+	if !x.ReplaysBefore(ledger.FormatTakeover) {
 		d.PaidYear = payer.AcceptYear(x, int(m.GetPaidYear()))
 	}
 	x.MandateNotices.Put(key, d)
@@ -66,7 +66,7 @@ func beginPremiumAtOnce(x *journal.Tx, now time.Time, p policy.Purpose, no strin
 		(step == ledger.SeasonIdle && s.Day != day) {
 		return
 	}
-	if x.Format >= ledger.FormatRoutine && !premium.InSeason(day) { // new rules have ended the season today
+	if !x.ReplaysBefore(ledger.FormatRoutine) && !premium.InSeason(day) { // new rules have ended the season today
 		return
 	}
 	rec := x.Premiums.Get(ledger.PremiumKey(p, s.Year, no))
@@ -124,11 +124,11 @@ func sendPremiumResult(
 ) {
 	r := premiumResult(rec, p, d.GrantID)
 	// payers' homes do not accept this code in a result
-	if x.Format >= ledger.FormatRoutine && r.Code == code.PremiumPaid {
+	if !x.ReplaysBefore(ledger.FormatRoutine) && r.Code == code.PremiumPaid {
 		r = ledger.PremiumResult{Status: ledger.PremiumSkipped}
 	}
 	var asked money.Amount // A paid result is final, so only an unpaid one is sent again for its amount.
-	if x.Format >= ledger.FormatBills && r.Status != ledger.PremiumPaid {
+	if !x.ReplaysBefore(ledger.FormatBills) && r.Status != ledger.PremiumPaid {
 		asked = r.Amount
 	}
 	if d.Year == rec.Year && d.Status == r.Status && d.Code == r.Code && d.Amount == asked {

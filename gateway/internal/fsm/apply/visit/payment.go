@@ -217,7 +217,7 @@ func dropRequestData(x *journal.Tx, p *ledger.PaymentRecord) {
 	}
 	p.Persons = ledger.PersonBundle{}
 	// An external core system must receive the same identity with every attempt to register a premium.
-	mayRegisterPremium := x.Format >= ledger.FormatWallet && p.Premium != "" && x.Config.Book == nil
+	mayRegisterPremium := !x.ReplaysBefore(ledger.FormatWallet) && p.Premium != "" && x.Config.Book == nil
 	if !mayRegisterPremium {
 		p.Beneficiary.Sealed = nil
 	}
@@ -263,7 +263,7 @@ func SendLegMessage(x *journal.Tx, p *ledger.PaymentRecord, e payment.Effect) {
 		}
 		x.SendTo(to, &wirepb.Body{Kind: &wirepb.Body_HoldRequest{HoldRequest: request}}, &p.Persons, &p.Beneficiary)
 	case payment.SendCapture:
-		if l.State == payment.LegCaptured && x.Format >= ledger.FormatAlarms {
+		if l.State == payment.LegCaptured && !x.ReplaysBefore(ledger.FormatAlarms) {
 			// After a restore, the payer's region may have lost this capture. It records the repeated capture under today's
 			// date. The daily reconciliation needs that date, so it is stored in Resend.
 			l.Resend = x.Now

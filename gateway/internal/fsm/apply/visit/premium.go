@@ -187,7 +187,7 @@ func ExpirePremium(x *journal.Tx, now time.Time, item state.Deadline) bool {
 	if rec == nil || !rec.Due.Equal(item.At) {
 		return false
 	}
-	if x.Format >= ledger.FormatRoutine && rec.CanRetry() {
+	if !x.ReplaysBefore(ledger.FormatRoutine) && rec.CanRetry() {
 		retryByDay(x, rec)
 		return true
 	}
@@ -238,13 +238,14 @@ func ApplyPremiumReport(x *journal.Tx, now time.Time, c *ledger.PremiumReport) s
 		default: // the other payment has ended since the leader saw it
 			failPremiumAttempt(x, now, rec, "")
 		}
-	case rec.State == ledger.StateAsking && c.Finding == ledger.PremiumNotDue && x.Format >= ledger.FormatCorrections:
+	case rec.State == ledger.StateAsking && c.Finding == ledger.PremiumNotDue &&
+		!x.ReplaysBefore(ledger.FormatCorrections):
 		// With a code, the premium is retried daily, because the zero may be wrong.
 		endPremium(x, now, rec, ledger.StateSkipped, code.PremiumPaid)
 		planRetryByDay(x, rec)
 	case rec.State == ledger.StateAsking && c.Finding == ledger.PremiumBlocked:
 		failPremiumAttempt(x, now, rec, c.Code)
-	case c.Finding == ledger.PremiumPaidBefore && c.Code != "" && x.Format >= ledger.FormatAlarms:
+	case c.Finding == ledger.PremiumPaidBefore && c.Code != "" && !x.ReplaysBefore(ledger.FormatAlarms):
 		// A late response to the check before the payment may have seen this payment's own registration.
 	case rec.State == ledger.StatePaying && c.Finding == ledger.PremiumRegistered:
 		rec.Registered = true
@@ -264,7 +265,7 @@ func bindPremiumPayment(x *journal.Tx, c *ledger.CreatePayment) code.Code {
 		return code.WrongState
 	}
 	rec.PaymentID = c.PaymentID
-	if x.Format >= ledger.FormatCorrections {
+	if !x.ReplaysBefore(ledger.FormatCorrections) {
 		rec.Amount = c.Amount
 	}
 	setPremiumState(x, rec, ledger.StateHolding)
@@ -374,7 +375,7 @@ func finishReturnedPremium(x *journal.Tx, now time.Time, rec *ledger.PremiumReco
 		}
 		x.RaiseAlarm(ledger.AlarmPremiumOwed, p.ID) // the refund has failed
 	}
-	if x.Format >= ledger.FormatBills && p.ShortfallOfBill() > 0 {
+	if !x.ReplaysBefore(ledger.FormatBills) && p.ShortfallOfBill() > 0 {
 		// The shortfall would still count as the premium, and no platform can reverse a mandate's payment.
 		markReversed(x, p) // That calls this function again.
 		return

@@ -75,7 +75,7 @@ func reportLostPremium(x *journal.Tx, home federation.Region, paymentID string) 
 
 // QueuePremiumPasses schedules the passes that repeat this region's messages about premiums to a peer.
 func QueuePremiumPasses(x *journal.Tx, peer federation.Region) {
-	if x.Format >= ledger.FormatAlarms {
+	if !x.ReplaysBefore(ledger.FormatAlarms) {
 		for _, pass := range []string{passFreed, passCounted, passAdmitted} {
 			x.Set(ledger.RegisterKey(ledger.KeyUnreported, string(peer), pass), nil)
 		}

@@ -22,13 +22,14 @@ import (
 )
 
 func hasHint(x *journal.Tx, premium string) bool {
-	return x.Format >= ledger.FormatRoutine && x.HasKey(ledger.RegisterKey(ledger.KeyHintSender, payer.HintOf(x, premium)))
+	return !x.ReplaysBefore(ledger.FormatRoutine) &&
+		x.HasKey(ledger.RegisterKey(ledger.KeyHintSender, payer.HintOf(x, premium)))
 }
 
 // compareWithHints follows a payment that has entered the register. A hint may have arrived since its look-up, or its
 // own person may have left.
 func compareWithHints(x *journal.Tx, premium string) {
-	if x.Format < ledger.FormatRoutine {
+	if x.ReplaysBefore(ledger.FormatRoutine) {
 		return
 	}
 	senders := x.View().ListUnder(ledger.KeyHintSender, payer.IndexPremium(x, premium), federation.MembersMax)
@@ -43,7 +44,7 @@ func compareWithHints(x *journal.Tx, premium string) {
 // HandleHint stores a peer's hint about a premium that was paid before a move.
 func HandleHint(x *journal.Tx, peer federation.Region, m *wirepb.PremiumHint) {
 	switch hint, year := ledger.DecodeHint(m), int(m.GetInsuredYear()); {
-	case m == nil || x.Format < ledger.FormatRoutine:
+	case m == nil || x.ReplaysBefore(ledger.FormatRoutine):
 	case hint == "" || payer.AcceptYear(x, year) == 0:
 		x.ReportViolation(peer, ledger.ViolationImpossible, strconv.Itoa(year))
 	case year < date.YearOf(x.Now)-1: // that premium cannot be requested anymore
@@ -89,7 +90,7 @@ func EndPeerCheck(x *journal.Tx, now time.Time, c *ledger.EndPeerCheck) state.Ou
 
 // isPaidElsewhere reports whether a payer's region has declined a premium because it has paid it at an earlier home.
 func isPaidElsewhere(x *journal.Tx, p *ledger.PaymentRecord, declined code.Code) bool {
-	return x.Format >= ledger.FormatRoutine && p.Purpose.Premium() && declined == code.PremiumPaid
+	return !x.ReplaysBefore(ledger.FormatRoutine) && p.Purpose.Premium() && declined == code.PremiumPaid
 }
 
 func isDeclinedAsPaid(x *journal.Tx, p *ledger.PaymentRecord) bool {
@@ -139,7 +140,7 @@ func askOnlyClaimant(x *journal.Tx, p *ledger.PaymentRecord) {
 
 // isImportedAsPaid reports whether this region or every payer's home has imported a premium as paid.
 func isImportedAsPaid(x *journal.Tx, rec *ledger.PremiumRecord) bool {
-	if x.Format < ledger.FormatTakeover {
+	if x.ReplaysBefore(ledger.FormatTakeover) {
 		return false
 	}
 	mandates := usableMandates(x, x.Now, rec.Purpose, rec.Person)
@@ -149,7 +150,7 @@ func isImportedAsPaid(x *journal.Tx, rec *ledger.PremiumRecord) bool {
 
 // adoptImportedClaim treats a premium that a payer's home has imported as paid like one that it has declined as paid.
 func adoptImportedClaim(x *journal.Tx, rec *ledger.PremiumRecord, p *ledger.PaymentRecord) {
-	if x.Format < ledger.FormatTakeover {
+	if x.ReplaysBefore(ledger.FormatTakeover) {
 		return
 	}
 	for _, d := range payer.FindMandateNotices(x, rec.Purpose, rec.Person) {

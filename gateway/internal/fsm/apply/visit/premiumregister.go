@@ -110,7 +110,7 @@ func removePremiumUse(x *journal.Tx, now time.Time, paymentID string, refunded b
 // understand these.
 func IsPremiumMessage(x *journal.Tx, b *wirepb.Body) bool {
 	use, answer := b.GetPremiumUse(), b.GetPremiumAnswer()
-	return x.Format >= ledger.FormatAlarms && (use != nil || answer != nil) && ledger.AreWithin(ledger.IDMax,
+	return !x.ReplaysBefore(ledger.FormatAlarms) && (use != nil || answer != nil) && ledger.AreWithin(ledger.IDMax,
 		use.GetPaymentId(), use.GetGrantId(), use.GetPurpose(), use.GetState(), answer.GetPaymentId(), answer.GetCode())
 }
 
@@ -138,7 +138,7 @@ func HandlePremiumUse(x *journal.Tx, now time.Time, peer federation.Region, m *w
 	case usePartial:
 		doubtPremiumUse(x, id, ledger.AlarmPremiumPartial)
 	case useUnknown:
-		if counts := doubtPremiumUse(x, id, ledger.AlarmPremiumLost); counts && x.Format >= ledger.FormatRoutine {
+		if counts := doubtPremiumUse(x, id, ledger.AlarmPremiumLost); counts && !x.ReplaysBefore(ledger.FormatRoutine) {
 			raiseReportedAlarm(x, ledger.AlarmPremiumLost, id)
 		} else if counts {
 			x.RaiseMoneyAlarm(ledger.AlarmPremiumLost, id, peer, 0)
@@ -170,7 +170,7 @@ func admitPeerPremium(x *journal.Tx, now time.Time, peer federation.Region, prem
 
 // RegisterOldPremiums registers the premiums among the next page of payments, and reports whether no page is left.
 func RegisterOldPremiums(x *journal.Tx) bool {
-	if x.Format < ledger.FormatAlarms {
+	if x.ReplaysBefore(ledger.FormatAlarms) {
 		return true
 	}
 	f, err := state.Value[ledger.FormatRecord](x.Txn, state.KeyMeta, ledger.MetaPremiums)

@@ -29,7 +29,7 @@ const (
 )
 
 func metOutage(x *journal.Tx, rec *ledger.PremiumRecord) bool {
-	if x.Format < ledger.FormatCauses || rec.State != ledger.StateWaiting || rec.PaymentID == "" {
+	if x.ReplaysBefore(ledger.FormatCauses) || rec.State != ledger.StateWaiting || rec.PaymentID == "" {
 		return false
 	}
 	p := x.Payments.Get(rec.PaymentID)
@@ -48,10 +48,10 @@ func planRetryByDay(x *journal.Tx, rec *ledger.PremiumRecord) {
 	rec.Outages = 0 // endPremium has stored the record
 	morning := x.Today().Start().Add(nightEnds)
 	missing := []code.Code{code.BeneficiaryNotInsured, code.IdentityMismatch, code.NotFound}
-	if x.Format >= ledger.FormatCorrections { // A nightly job can also change the payer's status, or the amount due.
+	if !x.ReplaysBefore(ledger.FormatCorrections) { // A nightly job can also change the payer's status, or the amount due.
 		missing = append(missing, code.PayerNotInsured, code.PayerScheme, code.InvalidAmount, code.PremiumPaid)
 	}
-	if x.Format >= ledger.FormatRoutine && x.Now.Before(morning) && slices.Contains(missing, rec.Code) {
+	if !x.ReplaysBefore(ledger.FormatRoutine) && x.Now.Before(morning) && slices.Contains(missing, rec.Code) {
 		setPremiumDeadline(x, rec, morning.UTC().Add(spreadRetry(x, rec)))
 	}
 }
@@ -73,7 +73,7 @@ func retryByDay(x *journal.Tx, rec *ledger.PremiumRecord) {
 // spreadRetry delays a retry so that about 50 are due in a second, but by four hours at most.
 func spreadRetry(x *journal.Tx, rec *ledger.PremiumRecord) time.Duration {
 	s, h := x.Seasons.Get(ledger.SeasonKey(rec.Purpose)), x.Config.Hash([]byte(rec.Person))
-	if x.Format < ledger.FormatCorrections || s == nil {
+	if x.ReplaysBefore(ledger.FormatCorrections) || s == nil {
 		return 0
 	}
 	return time.Duration((int(h[1])<<8|int(h[2]))%min((s.Waiting+s.Skipped)/50+1, 4*60*60)) * time.Second
@@ -85,7 +85,7 @@ func waitsForMoney(x *journal.Tx, rec *ledger.PremiumRecord, premium policy.Prem
 	const week = 7
 	today := x.Today()
 	rules, none := x.Rules.At(today)
-	if x.Format < ledger.FormatCorrections || none != nil || rec.State != ledger.StateWaiting ||
+	if x.ReplaysBefore(ledger.FormatCorrections) || none != nil || rec.State != ledger.StateWaiting ||
 		premium.DaysLeft(today) <= week {
 		return false
 	}

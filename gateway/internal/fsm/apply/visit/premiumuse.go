@@ -30,7 +30,7 @@ const (
 )
 
 func hasPremiumUse(x *journal.Tx, p *ledger.PaymentRecord) bool {
-	return x.Format >= ledger.FormatAlarms && p.Purpose.Premium() && p.Beneficiary.Region != ""
+	return !x.ReplaysBefore(ledger.FormatAlarms) && p.Purpose.Premium() && p.Beneficiary.Region != ""
 }
 
 func stageOfPremium(x *journal.Tx, p *ledger.PaymentRecord) premiumStage {
@@ -52,7 +52,7 @@ func LocalPremium(x *journal.Tx, p *ledger.PaymentRecord, created time.Time) str
 		return p.Premium
 	}
 	no := p.Beneficiary.Number
-	if x.Format >= ledger.FormatRoutine {
+	if !x.ReplaysBefore(ledger.FormatRoutine) {
 		no = x.CurrentPerson(no)
 	}
 	return ledger.PremiumKey(p.Purpose, cmp.Or(p.InsuredYear, ledger.InsuredYear(x.Rules, p.Purpose, created)), no)

@@ -55,7 +55,7 @@ func checkRefundCount(p *ledger.PaymentRecord) (state.Outcome, bool) {
 // newRefund reserves an amount of a payment, and returns the record for startRefund. A rejection changes nothing.
 func newRefund(x *journal.Tx, c *ledger.CreateRefund, p *ledger.PaymentRecord) (*ledger.RefundRecord, code.Code) {
 	split := p.Refund
-	if x.Format >= ledger.FormatAlarms {
+	if !x.ReplaysBefore(ledger.FormatAlarms) {
 		split = p.RefundAny
 	}
 	shares, rejection := split(c.Amount)
@@ -113,10 +113,10 @@ func ActOnRefund(x *journal.Tx, r *ledger.RefundRecord, requested []int) {
 	x.Effects.Payments = ledger.AppendOnce(x.Effects.Payments, r.PaymentID)
 }
 
-// AcceptRefundCode replaces a code that nodes with an earlier software version do not know. All nodes of a region must
-// store the same code, even during an upgrade.
+// AcceptRefundCode replaces a code that the data format in force does not know. A replay must store the same code as
+// the release that wrote the log.
 func AcceptRefundCode(x *journal.Tx, sent string) code.Code {
-	if code.Code(sent) == code.PaymentDeleted && x.Format < ledger.FormatRoutine {
+	if code.Code(sent) == code.PaymentDeleted && x.ReplaysBefore(ledger.FormatRoutine) {
 		return code.CoreUnavailable
 	}
 	return code.Code(sent)

@@ -15,7 +15,7 @@ import (
 )
 
 func tagRefund(x *journal.Tx, r *ledger.Request) string {
-	if x.Format < ledger.FormatRoutine {
+	if x.ReplaysBefore(ledger.FormatRoutine) {
 		return ""
 	}
 	return x.View().RefundTag(&x.History, r)
@@ -97,7 +97,7 @@ func checkSimilarRefunds(
 	x *journal.Tx, c *ledger.CreateRefund, p *ledger.PaymentRecord, similar []*ledger.RefundRecord,
 ) (state.Outcome, bool) {
 	_, rejected := x.Get(refusedKey(&c.Request))
-	exceeds, adopts := c.Amount > p.CapturedSum()-p.RefundedSum(), x.Format >= ledger.FormatRoutine
+	exceeds, adopts := c.Amount > p.CapturedSum()-p.RefundedSum(), !x.ReplaysBefore(ledger.FormatRoutine)
 	for _, r := range similar {
 		a := x.FindAlarm(ledger.AlarmPossibleDuplicate, r.ID)
 		same := exceeds
@@ -132,7 +132,7 @@ func adoptRefund(x *journal.Tx, c *ledger.CreateRefund, r *ledger.RefundRecord) 
 
 // resolveDuplicate ends the alarm of a recovered payment or refund whose request has become known.
 func resolveDuplicate(x *journal.Tx, id string) {
-	if x.Format >= ledger.FormatRoutine {
+	if !x.ReplaysBefore(ledger.FormatRoutine) {
 		payer.ResolveAlarm(x, x.Now, &ledger.ResolveAlarm{
 			What: ledger.AlarmPossibleDuplicate, ID: id, Reason: "retried", By: ledger.ByGateway,
 		})

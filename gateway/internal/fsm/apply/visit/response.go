@@ -70,7 +70,7 @@ func HandleHoldAnswer(x *journal.Tx, now time.Time, peer federation.Region, m *w
 	ActOnPayment(x, p, effects)
 }
 
-// recordDecline stores only a reason that every node of this region knows. Any other one becomes core_unavailable.
+// recordDecline stores only a reason that the data format in force knows. Any other one becomes core_unavailable.
 func recordDecline(x *journal.Tx, now time.Time, p *ledger.PaymentRecord, m *wirepb.HoldAnswer) {
 	holdID := m.GetHoldId()
 	reason := code.Code(m.GetCode())

@@ -30,7 +30,7 @@ const (
 
 // ListByAmount lists a recovered payment under its amount if its bill is not known.
 func ListByAmount(x *journal.Tx, p *ledger.PaymentRecord) {
-	if x.Format >= ledger.FormatRoutine && p.Recovery.Lost && p.Purpose == "" && !p.Recovery.BillKnown {
+	if !x.ReplaysBefore(ledger.FormatRoutine) && p.Recovery.Lost && p.Purpose == "" && !p.Recovery.BillKnown {
 		x.Set(state.Key(state.KeyRecovery, ledger.PartLost+state.JoinKey(ledger.UnknownWithAmount(p.Amount), p.ID)), nil)
 	}
 }
@@ -118,7 +118,7 @@ func mayBePaid(x *journal.Tx, paymentID string, offers []ledger.Offer) bool {
 
 // adoptPayment gives a recovered payment the request that has been retried.
 func adoptPayment(x *journal.Tx, now time.Time, c *ledger.CreatePayment, p *ledger.PaymentRecord) state.Outcome {
-	otherBill := x.Format >= ledger.FormatRoutine && !strings.HasPrefix(
+	otherBill := !x.ReplaysBefore(ledger.FormatRoutine) && !strings.HasPrefix(
 		x.View().BillTag(&x.History, c.Institution, c.Bill.ID), ledger.BillTagOf(p.ID))
 	if ledger.TagOf(p.ID) != ledger.TagOf(c.PaymentID) || otherBill || c.Amount < p.Confirmed ||
 		needsRetry(x, p) && c.Amount < p.SharedSum() ||
@@ -235,7 +235,7 @@ func listPossiblePayments(x *journal.Tx, g *ledger.GrantRecord) []*ledger.Paymen
 // request for another amount opens a resolved alarm again.
 func blockPayment(x *journal.Tx, c *ledger.CreatePayment, p *ledger.PaymentRecord) bool {
 	key := state.Key(state.KeyRecovery, ledger.PartRefusedAmount+state.JoinKey(p.ID, c.Amount.String()))
-	if _, seen := x.Get(key); !seen && x.Format >= ledger.FormatRoutine {
+	if _, seen := x.Get(key); !seen && !x.ReplaysBefore(ledger.FormatRoutine) {
 		x.Set(key, nil)
 		a := x.FindAlarm(ledger.AlarmPossibleDuplicate, p.ID)
 		if a != nil && !a.IsOpen() {
@@ -252,7 +252,7 @@ func resembles(x *journal.Tx, c *ledger.CreatePayment, p *ledger.PaymentRecord) 
 		return false
 	case p.Purpose != "":
 		return p.Institution == c.Institution &&
-			(p.Amount == c.Amount || p.Recovery.Untagged || x.Format >= ledger.FormatRoutine)
+			(p.Amount == c.Amount || p.Recovery.Untagged || !x.ReplaysBefore(ledger.FormatRoutine))
 	case p.Recovery.BillKnown && !c.Purpose.Premium():
 		return false
 	}
@@ -261,7 +261,8 @@ func resembles(x *journal.Tx, c *ledger.CreatePayment, p *ledger.PaymentRecord) 
 		x.Now) {
 		return false
 	}
-	anyPayer := p.Recovery.Untagged || x.Format >= ledger.FormatRoutine && !c.Purpose.Premium() // Its grant may be lost.
+	anyPayer := p.Recovery.Untagged ||
+		!x.ReplaysBefore(ledger.FormatRoutine) && !c.Purpose.Premium() // Its grant may be lost.
 	return (p.Amount == c.Amount || p.Amount < c.Amount && mayBePart) &&
 		slices.ContainsFunc(p.Legs, func(l payment.Leg) bool {
 			return mayBeOffered(x, &l, c.Offers, anyPayer && p.Amount == c.Amount)

@@ -28,7 +28,7 @@ func keepSuspectAccounts(x *journal.Tx, peer federation.Region, grantIDs []strin
 	for _, id := range grantIDs {
 		if g := x.Grants.Get(id); g != nil {
 			x.Set(append(ledger.SuspectAccountKey(string(g.Payer)), peer...), nil)
-		} else if x.Format >= ledger.FormatRoutine && ledger.IsIDOf("g", id, x.Self) {
+		} else if !x.ReplaysBefore(ledger.FormatRoutine) && ledger.IsIDOf("g", id, x.Self) {
 			if !x.History.HasGrantTag(id) && x.Config.Book != nil { // A core system would have shown its holds.
 				id = ledger.LaterPayer
 			}
@@ -46,7 +46,7 @@ func KeepSuspects(x *journal.Tx, c *ledger.ReportSource) {
 	recognizable := true
 	switch {
 	case isRead:
-	case x.Format < ledger.FormatRoutine: // Release 0.3.0 writes the accounts last, and replicas compare the order.
+	case x.ReplaysBefore(ledger.FormatRoutine): // Release 0.3.0 wrote the accounts last, and the order must stay.
 		defer keepSuspectAccounts(x, peer, c.Suspects)
 	default:
 		recognizable = !keepSuspectAccounts(x, peer, c.Suspects)
@@ -73,7 +73,7 @@ func KeepSuspects(x *journal.Tx, c *ledger.ReportSource) {
 // KeepSuspect records that a peer may have paid the request and the bill of a payment.
 func KeepSuspect(x *journal.Tx, peer federation.Region, paymentID string) {
 	x.Set(append(ledger.SuspectKey(paymentID), peer...), nil)
-	if x.Format >= ledger.FormatRoutine && ledger.BillTagOf(paymentID) != "" {
+	if !x.ReplaysBefore(ledger.FormatRoutine) && ledger.BillTagOf(paymentID) != "" {
 		x.Set(append(ledger.SuspectBillKey(paymentID), peer...), nil)
 	}
 }
