@@ -111,7 +111,7 @@ func TestEncodings(t *testing.T) {
 }
 
 // TestOlderEncodings reads the samples as data formats 6 to 9, 14 and 15 wrote them. They must be written again with
-// the same bytes, because a node writes them beside older nodes until the format is raised.
+// the same bytes, because a replay writes them until the format is raised.
 func TestOlderEncodings(t *testing.T) {
 	t.Parallel()
 	var older []byte

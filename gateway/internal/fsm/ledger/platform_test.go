@@ -31,6 +31,9 @@ func TestEveryRequestIsAdmitted(t *testing.T) {
 		ledgertest.NoError(t, err)
 		txn := adaptertest.NewTxn()
 		ledgertest.NoError(t, m.Reset(txn))
+		upgrade := ledger.EncodeCommand(&ledger.Upgrade{Format: ledger.FormatNewest})
+		_, err = m.Apply(txn, consensus.Command{Stamp: sampleTime(59), Data: upgrade})
+		ledgertest.NoError(t, err)
 		data, err := m.Apply(txn, consensus.Command{Stamp: sampleTime(60), Data: ledger.EncodeCommand(c)})
 		if err != nil {
 			t.Fatalf("%T: %v", c, err)

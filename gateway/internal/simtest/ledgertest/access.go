@@ -18,7 +18,7 @@ func Registration(name string) operator.Registration {
 }
 
 // Staff is a region with two security officers, two operators and an auditor.
-func Staff(t *testing.T) *Federation {
+func Staff(t testing.TB) *Federation {
 	t.Helper()
 	f := New(t, Beijing)
 	for _, name := range []string{"officer.one", "officer.two"} {

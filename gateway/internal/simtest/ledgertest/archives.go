@@ -28,11 +28,10 @@ type AgingFederation struct {
 	Files map[federation.Region][][]ledger.Bundle
 }
 
-// NewAgingFederation makes Beijing and Shanghai with the newest format, a payer and a beneficiary.
+// NewAgingFederation makes Beijing and Shanghai with a payer and a beneficiary.
 func NewAgingFederation(t *testing.T) *AgingFederation {
 	t.Helper()
 	f := &AgingFederation{New(t, Beijing, Shanghai), map[federation.Region][][]ledger.Bundle{}}
-	f.Upgrade()
 	f.Son = f.Live("Son", Beijing, Employee(1_000_000, 1_000_000))
 	f.Mother = f.Live("Mother", Shanghai, Resident())
 	f.Grants(f.Son, f.Mother)

@@ -17,7 +17,7 @@ import (
 
 // WithCore is a beneficiary in Fuzhou whose payer's money a core system outside keeps, in Beijing; visits are in
 // Shanghai.
-func WithCore(t *testing.T) *Federation {
+func WithCore(t testing.TB) *Federation {
 	t.Helper()
 	f := New(t, "core:"+Beijing, Shanghai, Fuzhou)
 	f.Son = Someone{"110101199003070011", "Son", Beijing}
@@ -69,7 +69,7 @@ func WithRefusal(reason adapters.Reason) func(c *ledger.CoreResult) {
 }
 
 // Doubt is a hold in Beijing of a payment in Shanghai that lost its decision on the way.
-func Doubt(t *testing.T) (*Federation, *ledger.PaymentRecord, *payment.Leg) {
+func Doubt(t testing.TB) (*Federation, *ledger.PaymentRecord, *payment.Leg) {
 	t.Helper()
 	f := Family(t)
 	p := f.Pays(Shanghai, f.Mother, "100.00")
@@ -109,7 +109,7 @@ func (f *Federation) GrantIn(payerRegion string, s Someone) string {
 }
 
 // WithReturn is a refund of 60.00 of what the core outside has captured.
-func WithReturn(t *testing.T) (*Federation, *ledger.PaymentRecord, string) {
+func WithReturn(t testing.TB) (*Federation, *ledger.PaymentRecord, string) {
 	t.Helper()
 	f := WithCore(t)
 	p, l := f.Asks("100.00")

@@ -71,7 +71,7 @@ type Region struct {
 
 // Federation is a federation in memory. Nothing happens in it but what the test does.
 type Federation struct {
-	Protocol uint16 // that the parcels announce; 0 stands for 1
+	Protocol uint16 // that the parcels announce; the newest, unless a test changes it
 
 	T       testing.TB
 	Now     time.Time
@@ -84,17 +84,32 @@ type Federation struct {
 	Son, Daughter, Mother Someone // of family
 }
 
-// New makes regions with a Book, the rules of the pilot, and one directory in which every pair is open. A
-// region whose code stands behind a "core:" keeps its money outside.
+// oldStart is a test whose regions start at an older data format.
+type oldStart struct {
+	testing.TB
+
+	format int
+}
+
+// AtFormat makes New, and every function that calls it, start at an older data format. It is only for tests of replay
+// and of opening old data, as in Family(AtFormat(t, ledger.FormatFirst)).
+func AtFormat(t testing.TB, format int) testing.TB { return oldStart{t, format} }
+
+// New makes regions at the newest data format with a Book, the rules of the pilot, and one directory in which every
+// pair is open. A region whose code stands behind a "core:" keeps its money outside.
 func New(t testing.TB, regions ...federation.Region) *Federation {
 	t.Helper()
+	format := ledger.FormatNewest
+	if old, ok := t.(oldStart); ok {
+		t, format = old.TB, old.format
+	}
 	f := &Federation{
 		T: t, Now: Begins, Regions: map[federation.Region]*Region{}, Silent: map[federation.Lane]bool{},
-		Random: rand.New(rand.NewPCG(1, 2)),
+		Random: rand.New(rand.NewPCG(1, 2)), Protocol: federation.ProtocolInbox,
 	}
 	for _, r := range regions {
 		code, outside := strings.CutPrefix(string(r), "core:")
-		f.add(federation.Region(code), outside)
+		f.add(federation.Region(code), outside, format)
 	}
 	f.Directory(nil)
 	t.Cleanup(func() {
@@ -105,7 +120,7 @@ func New(t testing.TB, regions ...federation.Region) *Federation {
 	return f
 }
 
-func (f *Federation) add(code federation.Region, outside bool) {
+func (f *Federation) add(code federation.Region, outside bool, format int) {
 	f.T.Helper()
 	r := &Region{}
 	for i := range r.Nodes {
@@ -127,6 +142,9 @@ func (f *Federation) add(code federation.Region, outside bool) {
 	}
 	f.Regions[code] = r
 	f.Order = append(f.Order, code)
+	if format > ledger.FormatFirst {
+		f.UpgradeRegion(code, format)
+	}
 	rules, err := rulebook.LoadBuiltIn(string(code))
 	if err != nil {
 		f.T.Fatal(err)
@@ -137,7 +155,7 @@ func (f *Federation) add(code federation.Region, outside bool) {
 // Rules puts rules into force in their region.
 func (f *Federation) Rules(rules policy.Rules) {
 	f.T.Helper()
-	if f.Regions[federation.Region(rules.Region)].Nodes[0].Machine.InForce().Format < ledger.FormatWallet {
+	if f.Regions[federation.Region(rules.Region)].Nodes[0].Machine.InForce().ReplaysBefore(ledger.FormatWallet) {
 		rules.WalletRules = policy.WalletRules{} // the older data formats reject these keys
 		rules.Sources = slices.DeleteFunc(slices.Clone(rules.Sources), func(s policy.Source) bool {
 			return slices.Contains(policy.WalletKeys(), s.Figure)
@@ -333,20 +351,13 @@ func SetRules(t *testing.T, change func(r *policy.Rules)) *ledger.SetRules {
 // Upgrade brings every region to the newest format.
 func (f *Federation) Upgrade() {
 	f.T.Helper()
-	for _, code := range f.Order {
-		for done := false; !done; {
-			done = f.Must(code, &ledger.Upgrade{Format: ledger.FormatNewest}).Replay
-		}
-	}
+	f.UpgradeTo(ledger.FormatNewest)
 }
 
 // WithWalletRegions has a son with 1000.00, of which Beijing shares 600.00 in the year, and his mother in Fuzhou.
 func WithWalletRegions(t *testing.T, change func(*policy.Rules)) *Federation {
 	t.Helper()
 	f := New(t, Beijing, Shanghai, Fuzhou)
-	for _, r := range []federation.Region{Beijing, Shanghai, Fuzhou} {
-		f.Must(r, &ledger.Upgrade{Format: ledger.FormatWallet})
-	}
 	if change != nil {
 		f.Must(Beijing, f.ChangedRules(change))
 	}

@@ -45,7 +45,7 @@ func (f *Federation) Parcel(from, to federation.Region) ledger.Parcel {
 		f.T.Fatal(err)
 	}
 	p := ledger.Parcel{
-		Epoch: link.Out.Epoch, AckEpoch: link.In.Epoch, AckNumber: link.In.Applied, Protocol: max(f.Protocol, 1),
+		Epoch: link.Out.Epoch, AckEpoch: link.In.Epoch, AckNumber: link.In.Applied, Protocol: f.Protocol,
 		Header: []byte("header"), Signature: []byte("signature"), AckChain: link.In.Chain[:],
 	}
 	err = v.Outbox(to, link.Out.Acked+1, func(number uint64, m ledger.OutMessage) bool {

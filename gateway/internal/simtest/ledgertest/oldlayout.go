@@ -174,9 +174,15 @@ func (o OldLayout) checkDeadlines() {
 func (f *Federation) UpgradeTo(format int) {
 	f.T.Helper()
 	for _, code := range f.Order {
-		for done := false; !done; {
-			done = f.Must(code, &ledger.Upgrade{Format: format}).Replay
-		}
+		f.UpgradeRegion(code, format)
+	}
+}
+
+// UpgradeRegion brings one region to a data format, and finishes its conversions.
+func (f *Federation) UpgradeRegion(at federation.Region, format int) {
+	f.T.Helper()
+	for done := false; !done; {
+		done = f.Must(at, &ledger.Upgrade{Format: format}).Replay
 	}
 }
 

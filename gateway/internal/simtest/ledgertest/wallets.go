@@ -72,3 +72,16 @@ func MandateResult(id, status string, year int32, amount int64) *wirepb.Body {
 		MandateId: id, Year: year, Status: status, Amount: amount, Time: Begins.UnixMicro(),
 	}}}
 }
+
+// WantSuspense requires that a region's only open irregular item is a suspense item with an amount.
+func (f *Federation) WantSuspense(at federation.Region, amount money.Amount) {
+	f.T.Helper()
+	var items []ledger.Irregular
+	err := f.View(at).OpenIrregulars(func(i *ledger.Irregular) bool {
+		items = append(items, *i)
+		return true
+	})
+	if err != nil || len(items) != 1 || items[0].Kind != ledger.IrregularSuspense || items[0].Amount != amount {
+		f.T.Errorf("%+v, %v", items, err)
+	}
+}

@@ -65,7 +65,6 @@ func TestInventedPremiumsRaiseFewAlarms(t *testing.T) {
 	f := &ledgertest.AgingFederation{
 		Federation: ledgertest.New(t, beijing, "core:"+shanghai), Files: map[federation.Region][][]ledger.Bundle{},
 	}
-	f.Upgrade()
 	f.Must(shanghai, &ledger.ReportDay{Peer: beijing, Day: date.Of(f.Now)}) // any old record sets the horizon
 	f.Age(450)
 	for i := range 1500 {

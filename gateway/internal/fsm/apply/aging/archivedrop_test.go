@@ -17,12 +17,11 @@ func TestEvidenceIndexAcrossFormats(t *testing.T) {
 	t.Parallel()
 	t.Run("short IDs", func(t *testing.T) {
 		t.Parallel()
-		checkEvidenceIndex(t, ledgertest.Family(t), "", ledger.FormatHistory)
+		checkEvidenceIndex(t, ledgertest.Family(ledgertest.AtFormat(t, ledger.FormatFirst)), "", ledger.FormatHistory)
 	})
 	t.Run("IDs with a bill's tag", func(t *testing.T) {
 		t.Parallel()
-		f := ledgertest.Family(t)
-		f.UpgradeTo(ledger.FormatHistory)
+		f := ledgertest.Family(ledgertest.AtFormat(t, ledger.FormatHistory))
 		checkEvidenceIndex(t, f, "000000", ledger.FormatRoutine)
 	})
 }

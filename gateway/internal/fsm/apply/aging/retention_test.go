@@ -49,9 +49,6 @@ func isKnown(f *ledgertest.Federation, at federation.Region, s ledgertest.Someon
 func TestExpiredPersons(t *testing.T) {
 	t.Parallel()
 	f := ledgertest.New(t, beijing, fuzhou)
-	for _, r := range f.Order {
-		f.Must(r, &ledger.Upgrade{Format: ledger.FormatNewest})
-	}
 	son := f.Live("Son", beijing, ledgertest.Employee(100000, 100000))
 	revoke := func(id string) {
 		f.Must(beijing, &ledger.RevokeGrant{Request: f.Request(), GrantID: id})
@@ -134,8 +131,7 @@ func TestDeletedEntryIsNotPostedAgain(t *testing.T) {
 // TestWaitingRotationDelaysNoDeletion: a scheduled rotation waits for as long as a node is down.
 func TestWaitingRotationDelaysNoDeletion(t *testing.T) {
 	t.Parallel()
-	f := ledgertest.New(t, beijing)
-	f.Must(beijing, &ledger.Upgrade{Format: ledger.FormatCenter})
+	f := ledgertest.New(ledgertest.AtFormat(t, ledger.FormatCenter), beijing)
 	f.Must(beijing, &ledger.NameKeys{Token: "token-1"})
 	f.Must(beijing, &ledger.StartRotation{Use: ledger.KeyToken, New: "token-next"})
 	order := func(generation uint64) *ledger.DeletePersons {
@@ -146,8 +142,8 @@ func TestWaitingRotationDelaysNoDeletion(t *testing.T) {
 		return page
 	}
 	page := order(0)
-	f.Refuses(beijing, page, code.WrongState) // as nodes of earlier releases do
-	f.Must(beijing, &ledger.Upgrade{Format: ledger.FormatUpkeep})
+	f.Refuses(beijing, page, code.WrongState) // as earlier releases did
+	f.Upgrade()
 	f.Must(beijing, page)
 
 	f.Must(beijing, &ledger.ConfirmKey{Rotation: 1, Node: "a"})

@@ -34,23 +34,17 @@ type merger struct {
 func newMerger(t *testing.T, format int) *merger {
 	t.Helper()
 	f := &ledgertest.AgingFederation{
-		Federation: ledgertest.New(t, beijing, shanghai, third), Files: map[federation.Region][][]ledger.Bundle{},
+		Federation: ledgertest.New(ledgertest.AtFormat(t, format), beijing, shanghai, third),
+		Files:      map[federation.Region][][]ledger.Bundle{},
 	}
 	m := &merger{AgingFederation: f}
-	m.upgrade(beijing, ledger.FormatNewest)
-	m.upgrade(shanghai, ledger.FormatNewest)
-	m.upgrade(third, format)
+	f.UpgradeRegion(beijing, ledger.FormatNewest)
+	f.UpgradeRegion(shanghai, ledger.FormatNewest)
 	f.Son = f.Live("Son", beijing, ledgertest.Employee(1_000_000, 1_000_000))
 	f.Mother = f.Live("Mother", shanghai, ledgertest.Resident())
 	f.Grants(f.Son, f.Mother)
 	m.paid = f.Pay(f.NewOrder(f.Mother, "100.00"))
 	return m
-}
-
-func (m *merger) upgrade(at federation.Region, format int) {
-	for done := false; !done; {
-		done = m.Must(at, &ledger.Upgrade{Format: format}).Replay
-	}
 }
 
 func (m *merger) leave(successor federation.Region) {
@@ -171,14 +165,14 @@ func TestAcceptedRefundIsNotHandedOver(t *testing.T) {
 	m.wantRefundedToday(beijing, 40_00)
 }
 
-// TestRefundWaitsForAnOlderSuccessor: an earlier release fails the refund of an unknown hold.
+// TestRefundWaitsForAnOlderSuccessor: an earlier release failed the refund of an unknown hold.
 func TestRefundWaitsForAnOlderSuccessor(t *testing.T) {
 	m := newMerger(t, ledger.FormatTakeover)
 	m.leave(third)
 	id := m.Refunds(m.paid, "40.00")
 	m.wait(2 * refund.RefusedWait)
 	m.WantRefund(id, "requested 40.00; 110000 requested 40.00 region_unreachable")
-	m.upgrade(third, ledger.FormatNewest)
+	m.UpgradeRegion(third, ledger.FormatNewest)
 	m.wait(2 * refund.RefusedWait)
 	m.WantRefund(id, "done 40.00; 110000 done 40.00")
 	m.wantSuspense(third, 1, 40_00)

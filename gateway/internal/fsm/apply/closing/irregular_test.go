@@ -15,7 +15,6 @@ import (
 func TestClaimIsOpenInBothRegionsUntilSettled(t *testing.T) {
 	t.Parallel()
 	f, p, leg := ledgertest.Doubt(t)
-	f.Upgrade()
 	f.Confirms(p, "100.00")
 	f.Pass(16 * time.Minute)
 	f.Must(beijing, &ledger.ForceRelease{HoldID: leg.HoldID, Operator: "li"})

@@ -12,11 +12,10 @@ import (
 )
 
 // TestOpenDaysSurviveUpgrade: the index of open days has the days from before the upgrade, and no signed
-// day. A peer's report has no effect while an older node would not see it.
+// day. A peer's report has no effect when it is replayed from before the upgrade.
 func TestOpenDaysSurviveUpgrade(t *testing.T) {
 	t.Parallel()
-	f, _ := ledgertest.PairOf(t)
-	f.Must(beijing, &ledger.Upgrade{Format: ledger.FormatWallet})
+	f, _ := ledgertest.PairOf(ledgertest.AtFormat(t, ledger.FormatWallet))
 	first := date.Of(f.Now)
 	for range 2 {
 		f.Confirms(f.Pays(shanghai, f.Mother, "2.00"), "2.00")
@@ -40,7 +39,6 @@ func TestOpenDaysSurviveUpgrade(t *testing.T) {
 func TestObligationsByPeer(t *testing.T) {
 	t.Parallel()
 	f, _ := ledgertest.PairOf(t)
-	f.Upgrade()
 	var p *ledger.PaymentRecord
 	for range 120 {
 		p = f.Pays(shanghai, f.Mother, "2.00")

@@ -12,7 +12,7 @@ import (
 // TestOldMovementsCount: what the first format stored stands in its day once, alike in both regions.
 func TestOldMovementsCount(t *testing.T) {
 	t.Parallel()
-	f, _ := ledgertest.PairOf(t)
+	f, _ := ledgertest.PairOf(ledgertest.AtFormat(t, ledger.FormatFirst))
 	const n = ledger.PageMax + 1
 	var p *ledger.PaymentRecord
 	for range n {

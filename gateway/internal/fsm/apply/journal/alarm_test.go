@@ -29,7 +29,6 @@ func failsToCapture(f *ledgertest.Federation) (string, string) {
 func TestShortfallStaysOpenUntilItIsResolved(t *testing.T) {
 	t.Parallel()
 	f := ledgertest.WithCore(t)
-	f.Upgrade()
 	paymentID, holdID := failsToCapture(f)
 	f.Restart(f.Regions[shanghai])
 	f.Pass(48 * time.Hour)
@@ -54,10 +53,10 @@ func TestShortfallStaysOpenUntilItIsResolved(t *testing.T) {
 	f.Same(shanghai)
 }
 
-// TestNoAlarmIsStoredBeforeItsFormat: a node of the previous release must write the same state.
+// TestNoAlarmIsStoredBeforeItsFormat: a replay must write what release 0.2.0 wrote.
 func TestNoAlarmIsStoredBeforeItsFormat(t *testing.T) {
 	t.Parallel()
-	f := ledgertest.WithCore(t)
+	f := ledgertest.WithCore(ledgertest.AtFormat(t, ledger.FormatAlarms-1))
 	failsToCapture(f)
 	f.WantAlarms(shanghai)
 	f.WantAlarms(beijing)
@@ -67,7 +66,6 @@ func TestNoAlarmIsStoredBeforeItsFormat(t *testing.T) {
 func TestLeaderRaisesAnAlarmOnce(t *testing.T) {
 	t.Parallel()
 	f := ledgertest.New(t, beijing, shanghai)
-	f.Upgrade()
 	late := &ledger.RaiseAlarm{What: ledger.AlarmClearingLate, ID: "310000/2026-11", Peer: shanghai, Amount: 500}
 	raises := func(want int) {
 		t.Helper()

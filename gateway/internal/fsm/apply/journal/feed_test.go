@@ -11,7 +11,7 @@ import (
 // TestFeedBeginsAndExpires: the feed has only the movements since the upgrade, and deletes them after FeedLife.
 func TestFeedBeginsAndExpires(t *testing.T) {
 	t.Parallel()
-	f, _ := ledgertest.PairOf(t)
+	f, _ := ledgertest.PairOf(ledgertest.AtFormat(t, ledger.FormatFirst))
 	f.Confirms(f.Pays(beijing, f.Mother, "1.00"), "1.00")
 	open := f.Pays(beijing, f.Mother, "2.00")
 	f.Pass(time.Second)

@@ -33,7 +33,6 @@ func wantNotices(f *ledgertest.Federation, at federation.Region, want ...string)
 func TestNoticesOfPayments(t *testing.T) {
 	t.Parallel()
 	f, _ := ledgertest.PairOf(t)
-	f.Upgrade()
 	p := f.Pays(shanghai, f.Mother, "100.00")
 	f.Cut(shanghai, beijing)
 	f.Confirms(p, "80.00")
@@ -54,7 +53,7 @@ func TestNoticesOfPayments(t *testing.T) {
 // premiums, and of its end by the calendar.
 func TestNoticesOfGrants(t *testing.T) {
 	t.Parallel()
-	f, g := ledgertest.PairOf(t)
+	f, g := ledgertest.PairOf(ledgertest.AtFormat(t, ledger.FormatFirst))
 	f.Upgrade()
 	f.Says(fuzhou, beijing, ledgertest.MandateResult(f.MakeMandate(beijing, g), ledger.PremiumPaid, 2027, 400_00))
 	f.Must(beijing, ledger.NewChangeGrant(f.Request(), g, grant.Patch{ValidUntil: new(date.Of(f.Now))}))
@@ -72,7 +71,7 @@ func TestNoticesOfGrants(t *testing.T) {
 // two of its pages stands in the bill once, on the day of its capture.
 func TestUpgradeBesidePayments(t *testing.T) {
 	t.Parallel()
-	f, _ := ledgertest.PairOf(t)
+	f, _ := ledgertest.PairOf(ledgertest.AtFormat(t, ledger.FormatFirst))
 	var all []*ledger.PaymentRecord
 	for i := range ledger.PageMax {
 		all = append(all, f.Pays(beijing, f.Mother, "2.00"))
@@ -99,7 +98,6 @@ func TestUpgradeBesidePayments(t *testing.T) {
 func TestBillAtMidnight(t *testing.T) {
 	t.Parallel()
 	f, _ := ledgertest.PairOf(t)
-	f.Upgrade()
 	day := date.Of(f.Now)
 	f.Now = day.AddDays(1).Start().Add(-time.Second)
 	p := f.Pays(beijing, f.Mother, "2.00")
@@ -117,7 +115,6 @@ func TestBillAtMidnight(t *testing.T) {
 func TestOldNoticesAreDeleted(t *testing.T) {
 	t.Parallel()
 	f, g := ledgertest.PairOf(t)
-	f.Upgrade()
 	const url = "https://a.example/n"
 	f.Must(beijing, &ledger.AllowAddress{Platform: "platform", URL: url})
 	f.Must(beijing, &ledger.SetAddresses{Request: f.Request(), URLs: []string{url}})
@@ -127,19 +124,19 @@ func TestOldNoticesAreDeleted(t *testing.T) {
 	}
 	f.Pass(ledger.NoticeLife - time.Hour)
 	f.Must(beijing, &ledger.RevokeGrant{Request: f.Request(), GrantID: g})
-	if n := len(f.ReadNotices(beijing)); n != 401 {
+	if n := len(f.ReadNotices(beijing)); n != 402 { // four of each payment, and two of the grant
 		t.Errorf("%d notices before their time is over", n)
 	}
 	f.Pass(2 * time.Hour)
 	f.Pass(time.Second)
-	wantNotices(f, beijing, "401 grant revoked 0.00 payer_revoked")
-	f.Refuses(beijing, &ledger.RetryNotices{Platform: "platform", From: 400}, code.NotFound)
-	taken := &ledger.Delivery{Platform: "platform", URL: url, Begun: begun, First: 401, Last: 401}
+	wantNotices(f, beijing, "402 grant revoked 0.00 payer_revoked")
+	f.Refuses(beijing, &ledger.RetryNotices{Platform: "platform", From: 401}, code.NotFound)
+	taken := &ledger.Delivery{Platform: "platform", URL: url, Begun: begun, First: 402, Last: 402}
 	f.Must(beijing, taken)
-	f.Must(beijing, &ledger.RetryNotices{Platform: "platform", From: 401})
+	f.Must(beijing, &ledger.RetryNotices{Platform: "platform", From: 402})
 	f.Refuses(beijing, taken, code.WrongState) // a late report does not undo the operator's retry
 	s, err := f.View(beijing).Subscription("platform")
-	if err != nil || s.Receivers[0].Missed != 400 || s.Receivers[0].Taken != 400 {
+	if err != nil || s.Receivers[0].Missed != 400 || s.Receivers[0].Taken != 401 {
 		t.Errorf("%+v, %v", s, err)
 	}
 }

@@ -23,7 +23,6 @@ func TestResolvedAlarmOpensOnlyForANewEvent(t *testing.T) {
 	} {
 		m := newMachine(t)
 		x := m.begin()
-		x.Format = ledger.FormatAlarms
 		x.RaiseMoneyAlarm(c.what, "id", "110000", 100)
 		payer.ResolveAlarm(x, testStart, &ledger.ResolveAlarm{What: c.what, ID: "id", Reason: "why", By: "li"})
 		x.RaiseMoneyAlarm(c.what, "id", "110000", c.amount)

@@ -52,7 +52,7 @@ func TestBrokenCommandLeavesNothing(t *testing.T) {
 			}
 			return
 		}
-		m.txn = adaptertest.NewTxn()
+		m.txn = newMachine(t).txn
 		m.reset()
 		m.do(testStart, &ledger.Tick{})
 		if !m.txn.Equal(untouched.txn) {

@@ -92,8 +92,6 @@ func compareHistories(t *testing.T, count int) {
 
 func newHistory(t testing.TB, b background) *history {
 	h := &history{Federation: ledgertest.New(t, beijing, shanghai, fuzhou), bys: map[string]time.Time{}}
-	h.Protocol = federation.ProtocolWallet
-	h.Upgrade()
 	h.Now = b.start
 	h.second = refmodel.NewWorld("")
 	h.tell()

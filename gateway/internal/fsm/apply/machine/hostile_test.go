@@ -316,7 +316,8 @@ func TestGrantNoticesOfOthers(t *testing.T) {
 	f.Say(beijing, fuzhou, notice(func(n *wirepb.GrantNotice) { n.Revision = 1 }), &f.Mother)
 	f.Say(beijing, fuzhou, notice(func(n *wirepb.GrantNotice) { n.ValidFrom = "yesterday" }), &f.Mother)
 	f.Say(beijing, fuzhou, notice(func(n *wirepb.GrantNotice) { n.ValidUntil = "2026-02-30" }), &f.Mother)
-	f.Say(beijing, fuzhou, notice(func(*wirepb.GrantNotice) {}), nil)
+	f.Say(beijing, fuzhou, notice(func(n *wirepb.GrantNotice) { n.Status = "suspended" }), nil)
+	f.Say(shanghai, fuzhou, notice(func(*wirepb.GrantNotice) {}), nil)
 	f.Say(beijing, fuzhou, notice(func(n *wirepb.GrantNotice) { n.Revision, n.GrantId = 0, "g-110000-new" }), &f.Mother)
 	if got := *f.IndexRecord(id); got != before {
 		t.Errorf("%+v", got)
@@ -335,13 +336,18 @@ func TestGrantNoticesOfOthers(t *testing.T) {
 	if g, err := f.View(beijing).Grant(id); err != nil || g.Version != 1 {
 		t.Errorf("%+v, %v", g, err)
 	}
+	// A home that has lost a grant in a restore can end it without naming its beneficiary.
+	id = f.GrantIn("310000", f.Mother)
+	f.Say(shanghai, fuzhou, notice(func(*wirepb.GrantNotice) {}), nil)
+	if got = f.IndexRecord(id); got.Entry.Status != "revoked" || got.Beneficiary != before.Beneficiary {
+		t.Errorf("%+v", got)
+	}
 }
 
-// TestLocalHoldsOutlastTheDirectory: for 30 days, and only in the format that all nodes decide alike.
+// TestLocalHoldsOutlastTheDirectory: for 30 days, except in the replay of older formats.
 func TestLocalHoldsOutlastTheDirectory(t *testing.T) {
 	t.Parallel()
 	f := ledgertest.Family(t)
-	f.Upgrade()
 	end := ledgertest.Begins.Truncate(time.Second).Add(2 * time.Second)
 	f.Directory(func(d *federation.DirectoryData) { d.Expires = end })
 	older := f.Regions[shanghai].Nodes[0].Machine.InForce()
@@ -355,7 +361,7 @@ func TestLocalHoldsOutlastTheDirectory(t *testing.T) {
 		"declined 0.00/10.00; -110000 region_unreachable; -310000 region_unreachable")
 }
 
-// TestClosedPair: no new hold between the two, and in an older format none at all under an expired directory; what
+// TestClosedPair: no new hold between the two, and under an expired directory only within a region; what
 // is held is captured all the same.
 func TestClosedPair(t *testing.T) {
 	t.Parallel()
@@ -376,7 +382,7 @@ func TestClosedPair(t *testing.T) {
 		}, "held 10.00/10.00; 310000 placed 10.00; -110000 region_pair_closed", code.RegionPairClosed},
 		"expired": {func(d *federation.DirectoryData) {
 			d.Expires = ledgertest.Begins.Truncate(time.Second).Add(2 * time.Second) // passed below
-		}, "declined 0.00/10.00; -110000 region_unreachable; -310000 region_unreachable", code.RegionPairClosed},
+		}, "held 10.00/10.00; 310000 placed 10.00; -110000 region_unreachable", code.RegionPairClosed},
 	} {
 		f := ledgertest.Family(t)
 		p := f.Pays(shanghai, f.Mother, "100.00")

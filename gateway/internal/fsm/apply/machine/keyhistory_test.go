@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"gongji/federation"
-	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/ledgertest"
 )
 
@@ -14,7 +13,6 @@ import (
 func TestDroppedKeyOutlastsItsVersions(t *testing.T) {
 	t.Parallel()
 	f := ledgertest.New(t, beijing)
-	f.Must(beijing, &ledger.Upgrade{Format: ledger.FormatInbox})
 	key := federation.Key{
 		ID: "a", Use: federation.UseSign, Public: []byte("public"),
 		NotBefore: ledgertest.Begins.AddDate(-3, 0, 0), NotAfter: ledgertest.Begins.AddDate(-2, 0, 0),

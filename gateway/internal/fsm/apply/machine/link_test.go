@@ -66,7 +66,7 @@ func TestOneDeliverOfMany(t *testing.T) {
 		t.Errorf("%s held", held)
 	}
 	link, err := f.View(beijing).Link(shanghai)
-	if err != nil || link.NextOffset != 77 || link.In.Applied != 3 || link.Protocol != 1 {
+	if err != nil || link.NextOffset != 77 || link.In.Applied != 3 || link.Protocol != f.Protocol {
 		t.Errorf("%+v, %v", link, err)
 	}
 	f.Must(beijing, &ledger.Deliver{Peer: shanghai}) // without an offset the old one stays

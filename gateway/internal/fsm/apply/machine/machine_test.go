@@ -64,6 +64,9 @@ func TestBeforeAnything(t *testing.T) {
 		}
 		return out
 	}
+	if out := do(&ledger.Upgrade{Format: ledger.FormatNewest}); !out.Replay {
+		t.Fatalf("one command does not finish the upgrade of an empty state: %+v", out)
+	}
 	son, mother := ledgertest.Someone{Number: "110101199003070011", Name: "Son", Home: beijing}, ledgertest.Someone{
 		Number: "350101199003070011", Name: "Mother", Home: fuzhou,
 	}

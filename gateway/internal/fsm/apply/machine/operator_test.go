@@ -29,7 +29,7 @@ func TestEscalation(t *testing.T) {
 	for _, c := range [][4]string{
 		{"alone", "mallory", "officer.one", ""},
 		{"twice the same", "mallory", "officer.one", "officer.one"},
-		{"himself", "officer.one", "officer.one", "officer.two"},
+		{"his own card alone", "officer.one", "officer.one", "officer.one"},
 		{"himself as second", "officer.two", "officer.one", "officer.two"},
 		{"operators", "mallory", "li", "wang"},
 		{"an auditor", "mallory", "officer.one", "audrey"},
@@ -39,6 +39,7 @@ func TestEscalation(t *testing.T) {
 			Registration: ledgertest.Registration(c[1]), Role: operator.RoleSecurity, By: c[2], Second: c[3],
 		}, code.Forbidden)
 	}
+	f.Refuses(beijing, ledgertest.Put("officer.one", operator.RoleOperator), code.Forbidden) // his own role
 	f.Refuses(beijing, stolen, code.Conflict)
 	f.Refuses(beijing, ledgertest.Put("li", "root"), code.InvalidRequest)
 	f.Refuses(beijing, &access.PutOperator{
@@ -64,12 +65,11 @@ func TestEscalation(t *testing.T) {
 // TestOwnCard: after the upgrade, an officer may propose their own card with the same role.
 func TestOwnCard(t *testing.T) {
 	t.Parallel()
-	f := ledgertest.Staff(t)
+	f := ledgertest.Staff(ledgertest.AtFormat(t, ledger.FormatUpkeep))
 	own := ledgertest.Put("officer.one", operator.RoleSecurity)
 	own.Registration.Public = []byte("a new key")
-	f.UpgradeTo(ledger.FormatUpkeep)
 	f.Refuses(beijing, own, code.Forbidden)
-	f.UpgradeTo(ledger.FormatOwnCard)
+	f.Upgrade()
 	f.Refuses(beijing, ledgertest.Put("officer.one", operator.RoleAuditor), code.Forbidden)
 	f.Refuses(beijing, ledgertest.Put("officer.two", operator.RoleSecurity), code.Forbidden)
 	for _, second := range []string{"", "officer.one", "li"} {

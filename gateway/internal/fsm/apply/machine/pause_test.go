@@ -17,7 +17,6 @@ func TestPause(t *testing.T) {
 	for _, c := range [][2]federation.Region{{beijing, shanghai}, {shanghai, beijing}, {beijing, beijing}} {
 		at, with := c[0], c[1]
 		f := ledgertest.New(t, beijing, shanghai)
-		f.Upgrade()
 		son, mother := f.Live("son", beijing, ledgertest.Employee(1000_00, 1000_00)), f.Live("mother", shanghai,
 			ledgertest.Resident())
 		f.Grants(son, mother)
@@ -50,7 +49,6 @@ func TestPause(t *testing.T) {
 func TestAskAgain(t *testing.T) {
 	t.Parallel()
 	f := ledgertest.Family(t)
-	f.Upgrade()
 	ask := &ledger.AskAgain{HoldID: f.Pays(shanghai, f.Mother, "10.00").Legs[0].HoldID}
 	f.Refuses(beijing, ask, code.WrongState)
 	f.Refuses(shanghai, ask, code.NotFound)
@@ -67,7 +65,6 @@ func TestAskAgain(t *testing.T) {
 func TestRetryRefund(t *testing.T) {
 	t.Parallel()
 	f, p, id := ledgertest.WithReturn(t)
-	f.Upgrade()
 	retry := &ledger.RetryRefund{RefundID: id}
 	before := len(f.Queue(shanghai, beijing))
 	f.Must(shanghai, retry)

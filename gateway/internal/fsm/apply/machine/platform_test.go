@@ -233,10 +233,10 @@ func TestPlatformKeys(t *testing.T) {
 	}
 }
 
-// TestPlatformSwitchesWaitForFormat checks that a key's switches are not stored while an older node may be running.
+// TestPlatformSwitchesWaitForFormat checks that a key's switches are not stored by the replay of an older log.
 func TestPlatformSwitchesWaitForFormat(t *testing.T) {
 	t.Parallel()
-	f := ledgertest.New(t, shanghai)
+	f := ledgertest.New(ledgertest.AtFormat(t, ledger.FormatFirst), shanghai)
 	for want, format := range []int{ledger.FormatWallet - 1, ledger.FormatWallet} {
 		f.Must(shanghai, &ledger.Upgrade{Format: format})
 		k := ledgertest.PlatformKey("k-1")

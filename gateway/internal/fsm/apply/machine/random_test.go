@@ -37,11 +37,12 @@ type coreAccount struct {
 	returns        map[string]money.Amount // what was given back, by refund; 0: refused, and remembered
 }
 
-func newWorld(t *testing.T, seed uint64) *world {
+func newWorld(t *testing.T, seed uint64, format int) *world {
 	t.Helper()
 	w := &world{
-		Federation: ledgertest.New(t, beijing, "core:"+shanghai, fuzhou), rng: rand.New(rand.NewPCG(seed, 7)),
-		core: map[string]*coreAccount{}, budget: map[string]*money.Amount{}, entered: map[string]money.Amount{},
+		Federation: ledgertest.New(ledgertest.AtFormat(t, format), beijing, "core:"+shanghai, fuzhou),
+		rng:        rand.New(rand.NewPCG(seed, 7)),
+		core:       map[string]*coreAccount{}, budget: map[string]*money.Amount{}, entered: map[string]money.Amount{},
 	}
 	for i := range 4 {
 		w.people = append(w.people, w.Live(fmt.Sprintf("Beneficiary %d", i), fuzhou, ledgertest.Resident()))
@@ -266,12 +267,17 @@ func (w *world) settle() {
 }
 
 // TestRandomWorlds: whatever happens on the way, everything ends, the books agree, and no replica is another's.
+// Half of the worlds begin with old data, and are upgraded at a random step.
 func TestRandomWorlds(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(5) {
+	for seed := range uint64(10) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, seed)
+			format := ledger.FormatNewest
+			if seed < 5 {
+				format = ledger.FormatFirst
+			}
+			w := newWorld(t, seed, format)
 			for range 700 {
 				w.step()
 			}

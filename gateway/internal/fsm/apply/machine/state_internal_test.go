@@ -46,6 +46,7 @@ func newMachine(t *testing.T) *machine {
 	}
 	m := &machine{t, l, adaptertest.NewTxn()}
 	m.reset()
+	m.do(testStart.Add(-time.Second), &ledger.Upgrade{Format: ledger.FormatNewest})
 	return m
 }
 

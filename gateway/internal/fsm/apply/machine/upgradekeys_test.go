@@ -87,12 +87,9 @@ func TestKeysAreConvertedBesidePayments(t *testing.T) {
 	for release, format := range map[string]int{"66d7219": ledger.FormatFirst, "a184ac6": ledger.FormatCovers} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
-			old, _ := ledgertest.PairOf(t)
-			f, _ := ledgertest.PairOf(t)
+			old, _ := ledgertest.PairOf(ledgertest.AtFormat(t, format))
+			f, _ := ledgertest.PairOf(ledgertest.AtFormat(t, format))
 			for _, each := range []*ledgertest.Federation{old, f} {
-				if format > ledger.FormatFirst {
-					each.UpgradeTo(format)
-				}
 				day := date.Of(each.Now)
 				payInVariety(each, 20)
 				each.Now = day.AddDays(1).Start().Add(-600 * time.Millisecond) // these straddle midnight
@@ -134,7 +131,6 @@ func TestKeysAreConvertedBesidePayments(t *testing.T) {
 func TestKeysOfOnePayment(t *testing.T) {
 	t.Parallel()
 	f, _ := ledgertest.PairOf(t)
-	f.Upgrade()
 	day := date.Of(f.Now)
 	for range 3 {
 		p := f.Payment(f.Must(shanghai, timedBill(f, time.Second)).ID)
@@ -165,7 +161,6 @@ func TestKeysOfOnePayment(t *testing.T) {
 func TestMovementCountsOnceWithoutIndex(t *testing.T) {
 	t.Parallel()
 	f, _ := ledgertest.PairOf(t)
-	f.Upgrade()
 	c, day := timedBill(f, 0), date.Of(f.Now)
 	c.AutoConfirm = true
 	id := payment.HoldID(f.Must(shanghai, c).ID, 1)
@@ -195,7 +190,6 @@ func TestMovementCountsOnceWithoutIndex(t *testing.T) {
 func TestLongDayListIsInOrder(t *testing.T) {
 	t.Parallel()
 	f, _ := ledgertest.PairOf(t)
-	f.Upgrade()
 	var want []string
 	for i := range 620 {
 		f.Now = f.Now.Add(100 * time.Millisecond)

@@ -106,11 +106,11 @@ func TestOpenHoldsOfACore(t *testing.T) {
 	}
 }
 
-// TestCoreRefuses to know the person, which ends the grant; to hold.
+// TestCoreRefuses to know the person, or to hold. Either declines the leg, and the grant stays.
 func TestCoreRefuses(t *testing.T) {
 	t.Parallel()
 	for reason, want := range map[adapters.Reason]string{
-		adapters.ReasonUnknownPerson: "not_found", adapters.ReasonIdentity: "not_found",
+		adapters.ReasonUnknownPerson: "identity_mismatch", adapters.ReasonIdentity: "identity_mismatch",
 		adapters.ReasonScheme: "payer_scheme", adapters.ReasonStatus: "payer_not_insured",
 		adapters.ReasonBalance: "balance_insufficient", adapters.ReasonClosed: "core_unavailable",
 		adapters.ReasonReleased: "core_unavailable", adapters.ReasonLate: "core_unavailable",
@@ -120,12 +120,9 @@ func TestCoreRefuses(t *testing.T) {
 		p, l := f.Asks("100.00")
 		f.Answers(l, hold.CallPerson, ledgertest.WithRefusal(reason))
 		f.Want(p, "declined 0.00/100.00; 110000 declined 0.00; -110000 "+want)
-		if g := f.Grant(l.GrantID); reason == adapters.ReasonUnknownPerson {
-			if g.Status != grant.StatusEnded || g.Cause != grant.CausePayerInsurance ||
-				f.IndexRecord(g.ID).Entry.Status != grant.StatusEnded {
-				t.Errorf("nobody, and the grant is %s", g.Status)
-			}
-			continue
+		if g := f.Grant(l.GrantID); g.Status != grant.StatusActive || g.Cause != "" ||
+			f.IndexRecord(g.ID).Entry.Status != grant.StatusActive {
+			t.Errorf("after %s, the grant is %s", reason, g.Status)
 		}
 		p, l = f.Asks("100.00")
 		f.Answers(l, hold.CallPerson, ledgertest.Facts(20000, 0))

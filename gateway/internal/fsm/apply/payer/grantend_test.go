@@ -124,16 +124,19 @@ func TestRenounce(t *testing.T) {
 	if rec := f.IndexRecord(id); rec.Entry.Status != grant.StatusRevoked || rec.Cause != grant.CauseBeneficiary {
 		t.Fatalf("before the payer's home knows: %s %s", rec.Entry.Status, rec.Cause)
 	}
-	// A notice that was on its way does not bring it back.
+	// A notice that was on its way is ignored, and does not bring it back.
 	f.Must(beijing, ledger.NewChangeGrant(f.Request(), id, grant.Patch{Status: new(grant.StatusSuspended)}))
 	f.Silent[federation.Lane{From: beijing, To: fuzhou}] = false
 	f.Flow()
-	if rec := f.IndexRecord(id); rec.Entry.Status != grant.StatusRevoked || rec.Revision != 2 {
+	if rec := f.IndexRecord(id); rec.Entry.Status != grant.StatusRevoked || rec.Revision != 1 {
 		t.Fatalf("%s of revision %d", rec.Entry.Status, rec.Revision)
 	}
 	f.Heal()
 	f.Flow()
 	wantGrant(f, id, grant.StatusRevoked, grant.CauseBeneficiary)
+	if rec := f.IndexRecord(id); rec.Entry.Status != grant.StatusRevoked || rec.Revision != 3 {
+		t.Fatalf("after the payer's home knows: %s of revision %d", rec.Entry.Status, rec.Revision)
+	}
 	if out := f.Must(fuzhou, &ledger.RenounceGrant{Request: request, GrantID: id}); !out.Replay || out.ID != id {
 		t.Errorf("a repeat: %+v", out)
 	}
@@ -352,8 +355,7 @@ func TestPaymentsEndFiveGrantsADay(t *testing.T) {
 	} {
 		t.Run(string(home), func(t *testing.T) {
 			t.Parallel()
-			f := ledgertest.New(t, home, shanghai, fuzhou)
-			f.UpgradeTo(format)
+			f := ledgertest.New(ledgertest.AtFormat(t, format), home, shanghai, fuzhou)
 			for i := range 7 {
 				want := grant.StatusEnded
 				switch i {

@@ -142,7 +142,6 @@ func TestRebuildRefused(t *testing.T) {
 func TestInterruptedRebuildContinues(t *testing.T) {
 	t.Parallel()
 	f, _ := newGrantPair(t)
-	f.Upgrade()
 	last := ""
 	for n := range ledger.PageMax + 20 {
 		kin := f.Live(fmt.Sprintf("K%d", n), beijing, ledgertest.Resident())

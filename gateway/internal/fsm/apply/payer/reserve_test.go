@@ -97,15 +97,26 @@ func TestReserveRefused(t *testing.T) {
 
 	outside := asks(ledgertest.Someone{Number: "110101199003070011", Name: "Out", Home: shanghai}, 100)
 	outside.PayerFacts = new(ledgertest.Employee(20000, 20000))
-	f.Refuses(shanghai, outside, code.NotSupported)
-	f.Must(shanghai, &ledger.Upgrade{Format: ledger.FormatNotices})
-	f.Refuses(shanghai, outside, code.NotSupported) // as the programs of that format do
-	f.Must(shanghai, &ledger.Upgrade{Format: ledger.FormatCovers})
 	f.Must(shanghai, outside)
 	second := f.GrantCommand(ledgertest.Someone{Number: "110101199003070011", Name: "Out", Home: shanghai}, son,
 		outside.Terms)
 	second.PayerFacts = new(ledgertest.Employee(199, 20000)) // the core does not hold the first limit yet
 	f.Refuses(shanghai, second, code.BalanceInsufficient)
+}
+
+// TestReplayedReserveNeedsABook: before FormatCovers, a region with a core system rejected every virtual limit.
+func TestReplayedReserveNeedsABook(t *testing.T) {
+	t.Parallel()
+	f := ledgertest.New(ledgertest.AtFormat(t, ledger.FormatFirst), fuzhou, "core:"+shanghai)
+	mother, terms := f.Live("Mother", fuzhou, ledgertest.Resident()), f.Terms(shanghai)
+	ledgertest.Virtual(100)(&terms)
+	c := f.GrantCommand(ledgertest.Someone{Number: "110101199003070011", Name: "Out", Home: shanghai}, mother, terms)
+	c.PayerFacts = new(ledgertest.Employee(20000, 20000))
+	f.Refuses(shanghai, c, code.NotSupported)
+	f.UpgradeTo(ledger.FormatNotices)
+	f.Refuses(shanghai, c, code.NotSupported)
+	f.UpgradeTo(ledger.FormatCovers)
+	f.Must(shanghai, c)
 }
 
 // TestReserveEnds: whatever ends the grant gives the rest back at once; a suspended grant keeps it.
@@ -152,8 +163,8 @@ func TestReserveEnds(t *testing.T) {
 	}
 }
 
-// TestReserveOfSuspendedPayer: the Book holds nothing anew from somebody who is not insured just now, so what a
-// leg gives back then stays in the account.
+// TestReserveOfSuspendedPayer: what a leg gives back returns to the wallet while its payer is suspended.
+// The wallet pays nothing until the payer is insured again.
 func TestReserveOfSuspendedPayer(t *testing.T) {
 	t.Parallel()
 	f, id := ledgertest.WithReserve(t)
@@ -161,13 +172,20 @@ func TestReserveOfSuspendedPayer(t *testing.T) {
 	f.SetStanding(f.Son, policy.SchemeEmployee, policy.StatusSuspended)
 	f.Cancels(p)
 	f.Flow()
-	wantReserve(f, id, 20000, 20000)
+	wantReserve(f, id, 30000, 30000)
+	f.Want(f.Pays(shanghai, f.Mother, "1.00"), "declined 0.00/1.00; 110000 declined 0.00; -110000 payer_not_insured")
+	f.SetStanding(f.Son, policy.SchemeEmployee, policy.StatusNormal)
+	p = f.Pays(shanghai, f.Mother, "300.00")
+	f.Want(p, "held 300.00/300.00; 110000 placed 300.00")
+	f.Cancels(p)
+	f.Flow()
+	f.SetStanding(f.Son, policy.SchemeEmployee, policy.StatusSuspended)
 	f.Must(beijing, &ledger.RevokeGrant{Request: f.Request(), GrantID: id})
 	wantReserve(f, id, 0, 0)
 }
 
-// TestReserveOverTheYear: a reserve counts in the year in which it was made; what a payment of another
-// year draws moves to that year's quota, which is asked.
+// TestReserveOverTheYear: a reserve counts in the year in which it was made. A payment of another year
+// that draws from it neither needs nor uses that year's quota.
 func TestReserveOverTheYear(t *testing.T) {
 	t.Parallel()
 	f, id := ledgertest.WithReserve(t)
@@ -184,14 +202,18 @@ func TestReserveOverTheYear(t *testing.T) {
 	// 2027: 1000.00 of balance, 600.00 to share; 500.00 are the aunt's.
 	f.Want(f.Pays(shanghai, aunt, "500.00"), "held 500.00/500.00; 110000 placed 500.00")
 	p := f.Pays(fuzhou, f.Mother, "200.00")
-	f.Want(p, "held 100.00/200.00; 110000 placed 100.00 annual_quota")
-	wantReserve(f, id, 20000, 80000)
+	f.Want(p, "held 200.00/200.00; 110000 placed 200.00")
+	wantReserve(f, id, 10000, 80000)
+	wantQuotaUsed(f, 300_00, 500_00)
 	f.Confirms(p, "80.00")
 	f.Flow()
-	wantReserve(f, id, 22000, 72000) // 20.00 are 2026's again
-	f.Want(f.Pays(fuzhou, f.Mother, "200.00"), "held 20.00/200.00; 110000 placed 20.00 annual_quota")
+	wantReserve(f, id, 22000, 72000)
+	f.Want(f.Pays(fuzhou, f.Mother, "200.00"), "held 200.00/200.00; 110000 placed 200.00")
+	f.Want(f.Pays(shanghai, aunt, "200.00"), "held 100.00/200.00; 110000 placed 100.00 annual_quota")
+	wantQuotaUsed(f, 300_00, 600_00)
 	f.Must(beijing, &ledger.RevokeGrant{Request: f.Request(), GrantID: id})
-	wantReserve(f, id, 0, 52000)
+	wantReserve(f, id, 0, 80000)
+	wantQuotaUsed(f, 280_00, 600_00)
 }
 
 // TestReserveNeverLoses: whatever is granted, drawn, captured, released, refunded and ended, in any order: the

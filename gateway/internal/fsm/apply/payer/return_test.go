@@ -83,13 +83,13 @@ func TestReturnWaits(t *testing.T) {
 }
 
 // TestReturnIsRefused: every reason of a core shows as one of the page's; a core that does not remember its
-// refusals is asked for a void first.
+// refusals is asked for a void first. The money for a closed account goes into suspense instead.
 func TestReturnIsRefused(t *testing.T) {
 	t.Parallel()
 	for reason, want := range map[adapters.Reason]string{
 		adapters.ReasonUnknownPerson: "identity_mismatch", adapters.ReasonIdentity: "identity_mismatch",
 		adapters.ReasonStatus: "payer_not_insured", adapters.ReasonScheme: "payer_not_insured",
-		adapters.ReasonClosed: "account_closed", adapters.ReasonAbove: "refund_exceeds_captured",
+		adapters.ReasonClosed: "", adapters.ReasonAbove: "refund_exceeds_captured",
 		adapters.ReasonNotHeld: "refund_exceeds_captured", adapters.ReasonReleased: "core_unavailable",
 		adapters.ReasonLate: "core_unavailable", adapters.ReasonConflict: "core_unavailable",
 		adapters.ReasonInvalid: "core_unavailable", adapters.ReasonCaptured: "core_unavailable",
@@ -104,6 +104,13 @@ func TestReturnIsRefused(t *testing.T) {
 				f.Back(id, refund.CallVoid, adapters.ReasonLate, false) // not confirmed
 				wantReturn(f, id, refund.ReturnVoiding, refund.CallVoid)
 				f.Back(id, refund.CallVoid, "", false)
+			}
+			if reason == adapters.ReasonClosed {
+				wantReturn(f, id, refund.ReturnDone, 0)
+				f.WantRefund(id, "done 60.00; 110000 done 60.00")
+				f.WantSuspense(beijing, 60_00)
+				f.WantBack(p, "60.00", "40.00")
+				continue
 			}
 			wantReturn(f, id, refund.ReturnFailed, 0)
 			f.WantRefund(id, "failed 60.00; 110000 failed 60.00 "+want)

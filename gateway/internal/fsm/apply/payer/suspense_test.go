@@ -13,9 +13,9 @@ import (
 // the money goes into suspense only when the core system has voided the reference.
 func TestSuspenseNeedsAFinalRefusal(t *testing.T) {
 	t.Parallel()
-	f, p, failed := ledgertest.WithReturn(t)
+	f, p, failed := ledgertest.WithReturn(ledgertest.AtFormat(t, ledger.FormatFirst))
 	f.Back(failed, refund.CallRefund, adapters.ReasonClosed, true)
-	f.Must(beijing, &ledger.Upgrade{Format: ledger.FormatWallet})
+	f.Upgrade()
 	f.Back(failed, refund.CallRefund, adapters.ReasonClosed, true)
 	wantReturn(f, failed, refund.ReturnFailed, 0)
 
@@ -24,12 +24,5 @@ func TestSuspenseNeedsAFinalRefusal(t *testing.T) {
 	wantReturn(f, id, refund.ReturnVoiding, refund.CallVoid)
 	f.Back(id, refund.CallVoid, "", false)
 	f.WantRefund(id, "done 60.00; 110000 done 60.00")
-	var items []ledger.Irregular
-	err := f.View(beijing).OpenIrregulars(func(i *ledger.Irregular) bool {
-		items = append(items, *i)
-		return true
-	})
-	if err != nil || len(items) != 1 || items[0].Kind != ledger.IrregularSuspense || items[0].Amount != 60_00 {
-		t.Errorf("%+v, %v", items, err)
-	}
+	f.WantSuspense(beijing, 60_00)
 }

@@ -93,7 +93,6 @@ func TestSweep(t *testing.T) {
 func TestPageFromBeforeAnApproval(t *testing.T) {
 	t.Parallel()
 	f, id := newGrantPair(t)
-	f.Must(beijing, &ledger.Upgrade{Format: ledger.FormatNewest})
 	f.SetStanding(f.Son, policy.SchemeEmployee, policy.StatusTerminated)
 	outdated := page(f, beijing, f.Number(beijing, f.Son))
 	outdated.Approved++

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
@@ -86,7 +87,8 @@ func TestTopUpRule(t *testing.T) {
 	}
 }
 
-// TestWalletOfSeveralYears: money counts in the year of its top-up, and returns to that year.
+// TestWalletOfSeveralYears: money counts in the year of its top-up, even after a payment has drawn
+// it. A payment draws the newest money first, and returns the oldest first.
 func TestWalletOfSeveralYears(t *testing.T) {
 	t.Parallel()
 	f := ledgertest.WithWalletRegions(t, nil)
@@ -99,8 +101,8 @@ func TestWalletOfSeveralYears(t *testing.T) {
 	wantQuotaUsed(f, 400_00, 500_00)
 
 	p := f.Pays(shanghai, f.Mother, "800.00")
-	f.Want(p, "held 540.00/800.00; 110000 placed 540.00 annual_quota")
-	wantQuotaUsed(f, 360_00, 540_00)
+	f.Want(p, "held 800.00/800.00; 110000 placed 800.00")
+	wantQuotaUsed(f, 400_00, 500_00)
 	f.Cancels(p)
 	f.Flow()
 	wantQuotaUsed(f, 400_00, 500_00)
@@ -108,7 +110,7 @@ func TestWalletOfSeveralYears(t *testing.T) {
 	p = f.Pays(shanghai, f.Mother, "530.00")
 	f.Confirms(p, "510.00")
 	f.Flow()
-	wantQuotaUsed(f, 390_00, 510_00)
+	wantQuotaUsed(f, 400_00, 500_00)
 	givesBack(f, p, "30.00")
 	givesBack(f, old, "50.00")
 	wantQuotaUsed(f, 400_00, 500_00)
@@ -121,8 +123,7 @@ func TestWalletOfSeveralYears(t *testing.T) {
 	wantQuotaUsed(f, 50_00, 480_00, 0)
 }
 
-// TestMonthlyLimit: the limit counts the whole calendar month. An older visit region gets a code that it
-// knows.
+// TestMonthlyLimit: the limit counts the whole calendar month.
 func TestMonthlyLimit(t *testing.T) {
 	t.Parallel()
 	f := ledgertest.WithWalletRegions(t, nil)
@@ -134,7 +135,7 @@ func TestMonthlyLimit(t *testing.T) {
 	p := f.Pays(beijing, f.Mother, "60.00")
 	f.Want(p, "held 40.00/60.00; 110000 placed 40.00 grant_monthly_limit")
 	f.Confirms(p, "40.00")
-	f.Want(f.Pays(shanghai, f.Mother, "1.00"), "declined 0.00/1.00; 110000 declined 0.00; -110000 grant_annual_limit")
+	f.Want(f.Pays(shanghai, f.Mother, "1.00"), "declined 0.00/1.00; 110000 declined 0.00; -110000 grant_monthly_limit")
 	if x, err := f.View(fuzhou).IndexRecord(id); err != nil || x.Monthly != 100_00 {
 		t.Fatalf("the beneficiary's home has %+v, %v", x, err)
 	}
@@ -143,6 +144,18 @@ func TestMonthlyLimit(t *testing.T) {
 	f.Want(f.Pays(beijing, f.Mother, "200.00"), "held 100.00/200.00; 110000 placed 100.00 grant_monthly_limit")
 	f.Must(beijing, ledger.NewChangeGrant(f.Request(), id, grant.Patch{MonthlyLimit: new(money.Amount(0))}))
 	f.Want(f.Pays(beijing, f.Mother, "200.00"), "held 200.00/200.00; 110000 placed 200.00")
+}
+
+// TestReplayedMonthlyLimitHasTheOldCode: a visit region from before wallets got a code that it knew.
+func TestReplayedMonthlyLimitHasTheOldCode(t *testing.T) {
+	t.Parallel()
+	f := ledgertest.New(ledgertest.AtFormat(t, ledger.FormatWallet), beijing, shanghai)
+	f.Protocol = federation.ProtocolWallet - 1
+	son := f.Live("Son", beijing, ledgertest.Employee(1000_00, 1000_00))
+	mother := f.Live("Mother", shanghai, ledgertest.Resident())
+	f.GrantsWith(son, mother, func(terms *grant.Terms) { terms.MonthlyLimit = 100_00 })
+	f.Pays(shanghai, mother, "100.00")
+	f.Want(f.Pays(shanghai, mother, "1.00"), "declined 0.00/1.00; 110000 declined 0.00; -110000 grant_annual_limit")
 }
 
 // TestBenefitYear: the quota and the opening balance turn on the region's day, and a grant's annual limit turns
@@ -172,10 +185,10 @@ func TestBenefitYear(t *testing.T) {
 	}
 }
 
-// TestEmptyWalletWaitsForTheFormat: nodes of the previous release refuse such a grant, so newer nodes must too.
+// TestEmptyWalletWaitsForTheFormat: earlier releases rejected such a grant, so a replay must too.
 func TestEmptyWalletWaitsForTheFormat(t *testing.T) {
 	t.Parallel()
-	f := ledgertest.New(t, beijing)
+	f := ledgertest.New(ledgertest.AtFormat(t, ledger.FormatWallet-1), beijing)
 	terms := f.Terms(beijing)
 	ledgertest.Virtual(0)(&terms)
 	son, mother := f.Live("Son", beijing, ledgertest.Employee(1, 1)), f.Live("Mother", beijing, ledgertest.Resident())

@@ -8,7 +8,7 @@ import (
 	"gongji/gateway/internal/simtest/ledgertest"
 )
 
-// TestWorksForIsKept: for whom a key works stands in the record that older nodes write too, apart from its roles; a key
+// TestWorksForIsKept: for whom a key works is in the record that earlier releases wrote, apart from its roles; a key
 // that was registered before this was asked says nothing of it.
 func TestWorksForIsKept(t *testing.T) {
 	t.Parallel()

@@ -187,7 +187,7 @@ func TestNoEntriesOutside(t *testing.T) {
 // changes nothing, also if an earlier release posted it. Another entry with such a number is posted.
 func TestEntryWithLostZerosIsPostedOnce(t *testing.T) {
 	t.Parallel()
-	f := ledgertest.New(t, beijing)
+	f := ledgertest.New(ledgertest.AtFormat(t, ledger.FormatFirst), beijing)
 	s := f.Live("王五", beijing, ledgertest.Employee(100_00, 100_00))
 	f.Enter(beijing, "", f.Entry("123", ledger.EntryCredit, s, "1.00"))
 	f.Upgrade()

@@ -16,7 +16,6 @@ import (
 func TestMergeReachesEveryHold(t *testing.T) {
 	t.Parallel()
 	f := &ledgertest.AgingFederation{Federation: ledgertest.WithCore(t), Files: map[federation.Region][][]ledger.Bundle{}}
-	f.Upgrade()
 	next := ledgertest.Someone{Number: "110101199003070038", Name: "Son", Home: beijing}
 	father := f.Live("Father", shanghai, ledgertest.Resident())
 	c := f.GrantCommand(next, father, f.Terms(beijing))

@@ -13,10 +13,9 @@ import (
 func TestOwnCoreSystemIsNotAnUnreachableRegion(t *testing.T) {
 	t.Parallel()
 	for format, local := range map[int]string{
-		ledger.FormatOwnCard: "region_unreachable", ledger.FormatBills: "core_unavailable",
+		ledger.FormatOwnCard: "region_unreachable", ledger.FormatNewest: "core_unavailable",
 	} {
-		f := ledgertest.WithCore(t)
-		f.UpgradeTo(format)
+		f := ledgertest.WithCore(ledgertest.AtFormat(t, format))
 		within := f.Payment(f.Must(beijing, f.Bill(beijing, f.Mother, "10.00")).ID)
 		across, _ := f.Asks("10.00")
 		f.Pass(payment.LegWait)

@@ -13,9 +13,8 @@ import (
 // The local payer's core system has answered, and holds too little. The second payer's region is cut off.
 func TestAnsweredLocalLegKeepsItsReason(t *testing.T) {
 	t.Parallel()
-	for _, format := range []int{ledger.FormatOwnCard, ledger.FormatBills} {
-		f := ledgertest.WithCore(t)
-		f.UpgradeTo(format)
+	for _, format := range []int{ledger.FormatOwnCard, ledger.FormatNewest} {
+		f := ledgertest.WithCore(ledgertest.AtFormat(t, format))
 		daughter := f.Live("Daughter", ledgertest.Shanghai, ledgertest.Employee(50000, 50000))
 		f.Must(ledgertest.Shanghai, f.GrantCommand(daughter, f.Mother, f.Terms(ledgertest.Shanghai)))
 		f.Flow()

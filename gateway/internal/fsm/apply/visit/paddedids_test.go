@@ -61,9 +61,9 @@ func TestArchivedBillIsFoundWithAnotherPadding(t *testing.T) {
 func TestHighestBillOfEarlierFormat(t *testing.T) {
 	t.Parallel()
 	f := &ledgertest.AgingFederation{
-		Federation: ledgertest.New(t, beijing, shanghai), Files: map[federation.Region][][]ledger.Bundle{},
+		Federation: ledgertest.New(ledgertest.AtFormat(t, ledger.FormatHistory), beijing, shanghai),
+		Files:      map[federation.Region][][]ledger.Bundle{},
 	}
-	f.UpgradeTo(ledger.FormatHistory)
 	f.Son = f.Live("Son", beijing, ledgertest.Employee(1_000_000, 1_000_000))
 	f.Mother = f.Live("Mother", shanghai, ledgertest.Resident())
 	f.Grants(f.Son, f.Mother)

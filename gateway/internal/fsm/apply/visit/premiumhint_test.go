@@ -39,7 +39,6 @@ func wantOpenAlarms(f *ledgertest.Federation, at federation.Region, want int) {
 // TestHintsOfAPeerAreLimited: a peer invents moves, also for years that nobody can pay anymore.
 func TestHintsOfAPeerAreLimited(t *testing.T) {
 	f := ledgertest.New(t, beijing, shanghai)
-	f.Upgrade()
 	useUpHints(f)
 	before, year := countPremiumRows(f, shanghai), date.YearOf(f.Now)
 	send := func(year, n int) {

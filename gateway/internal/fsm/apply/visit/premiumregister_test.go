@@ -11,10 +11,10 @@ import (
 )
 
 // TestPeerReportsOnlyItsOwnPremiums: a region can neither take nor free a premium with another region's
-// payment, and a home at an older data format ignores the message, as release 0.2.0 does.
+// payment, and the replay of a log of release 0.2.0 ignores the message, as that release did.
 func TestPeerReportsOnlyItsOwnPremiums(t *testing.T) {
 	t.Parallel()
-	f, g := ledgertest.PairOf(t)
+	f, g := ledgertest.PairOf(ledgertest.AtFormat(t, ledger.FormatCovers))
 	home, payment := f.Mother.Home, f.ID("p", shanghai)
 	report := func(from federation.Region, grantID, use, want string) {
 		t.Helper()
@@ -31,9 +31,8 @@ func TestPeerReportsOnlyItsOwnPremiums(t *testing.T) {
 			t.Errorf("after %s from %s: %+v, %v", use, from, got, failed)
 		}
 	}
-	f.Must(home, &ledger.Upgrade{Format: ledger.FormatCovers})
 	report(shanghai, g, "taken", "")
-	f.Must(home, &ledger.Upgrade{Format: ledger.FormatNewest})
+	f.Upgrade()
 	report(beijing, g, "taken", "")
 	report(shanghai, "g-110000-unknown", "taken", "")
 	report(shanghai, g, "stolen", "")
@@ -42,7 +41,7 @@ func TestPeerReportsOnlyItsOwnPremiums(t *testing.T) {
 	report(shanghai, g, "released", "")
 }
 
-// TestNewFieldsDoNotChangeOldMessage: release 0.2.0 applies these captures, so all nodes of a region must.
+// TestNewFieldsDoNotChangeOldMessage: release 0.2.0 applied these captures, so a replay must.
 func TestNewFieldsDoNotChangeOldMessage(t *testing.T) {
 	t.Parallel()
 	for name, around := range map[string][2]string{
@@ -53,8 +52,7 @@ func TestNewFieldsDoNotChangeOldMessage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := ledgertest.Family(t)
-			f.Must(beijing, &ledger.Upgrade{Format: ledger.FormatCovers})
+			f := ledgertest.Family(ledgertest.AtFormat(t, ledger.FormatCovers))
 			p := f.Pays(shanghai, f.Mother, "100.00")
 			body := wire.Encode(&wirepb.Body{Kind: &wirepb.Body_Capture{Capture: &wirepb.Capture{
 				HoldId: f.Payment(p.ID).Legs[0].HoldID, PaymentId: p.ID, ActId: "a", Amount: 10000,

@@ -162,24 +162,24 @@ func TestRefundAfterTheGrant(t *testing.T) {
 	f.WantAccount(f.Son, "200.00", "0.00")
 }
 
-// TestClosedAccount: the leg of a closed account fails with that reason, what came back stays, and what failed
-// can be asked for again.
+// TestClosedAccount: the leg of a closed account is done, and its money goes into suspense. It cannot be
+// refunded again, even after the account is reopened.
 func TestClosedAccount(t *testing.T) {
 	t.Parallel()
 	f := ledgertest.Family(t)
 	p := captures(f)
 	f.SetStanding(f.Son, policy.SchemeEmployee, policy.StatusTerminated)
 	id := f.Refunds(p, "200.00")
-	f.WantRefund(id, "failed 200.00; 310000 done 80.00; 110000 failed 120.00 account_closed")
-	if r := f.Refund(id); r.Code() != code.AccountClosed || r.ReturnedAmount() != 8000 {
+	f.WantRefund(id, "done 200.00; 310000 done 80.00; 110000 done 120.00")
+	if r := f.Refund(id); r.Code() != "" || r.ReturnedAmount() != 20000 {
 		t.Errorf("%s, %s back", r.Code(), r.ReturnedAmount())
 	}
-	f.WantBack(p, "80.00", "120.00")
-	f.Refuses(shanghai, f.RefundCommand(p, "120.01"), code.RefundExceedsCaptured)
+	f.WantBack(p, "200.00", "0.00")
+	f.WantSuspense(beijing, 120_00)
 	f.SetStanding(f.Son, policy.SchemeEmployee, policy.StatusNormal)
-	id = f.Refunds(p, "120.00")
-	f.WantRefund(id, "done 120.00; 110000 done 120.00")
-	f.WantAccount(f.Son, "200.00", "0.00")
+	f.Refuses(shanghai, f.RefundCommand(p, "0.01"), code.RefundExceedsCaptured)
+	f.WantAccount(f.Son, "80.00", "0.00")
+	f.WantAccount(f.Daughter, "1000.00", "0.00")
 }
 
 // TestRefundGivesLimitsBack: to the year of the hold, its visit and its grant, also in the year after.

@@ -27,7 +27,6 @@ func TestResumePayments(t *testing.T) {
 		{time.Hour, 0, "expired 0.00/100.00; 110000 released 0.00"},
 	} {
 		f := ledgertest.Family(t)
-		f.Must(fuzhou, &ledger.Upgrade{Format: ledger.FormatNewest})
 		_, _, mother := f.Kin()
 		bill := f.Bill(fuzhou, mother, "100.00")
 		bill.DecideWithin = time.Minute
@@ -44,10 +43,10 @@ func TestResumePayments(t *testing.T) {
 	}
 }
 
-// TestNoResumeBeforeUpgrade: nodes of the first format would stop at the command.
+// TestNoResumeBeforeUpgrade: a leader that opens old data proposes the upgrade first.
 func TestNoResumeBeforeUpgrade(t *testing.T) {
 	t.Parallel()
-	f := ledgertest.Family(t)
+	f := ledgertest.Family(ledgertest.AtFormat(t, ledger.FormatServed-1))
 	_, _, mother := f.Kin()
 	f.Must(fuzhou, f.Bill(fuzhou, mother, "100.00"))
 	if first := f.Regions[fuzhou].Nodes[0].Machine.ChooseFirstCommand(f.Now.Add(time.Second)); first != nil {
