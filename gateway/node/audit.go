@@ -25,7 +25,6 @@ func (n *Node) openAudit() error {
 // continues until the returned function is called. That function waits for the last batch.
 func (n *Node) startAudit(ctx context.Context, g *errgroup.Group) func() {
 	g.Go(func() error { return n.auditor.Run(ctx) })
-	g.Go(func() error { return n.auditor.RunCheckpoints(ctx) })
 	reading, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
 	running.Go(func() { n.auditor.RunReads(reading) })

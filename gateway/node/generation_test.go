@@ -289,16 +289,14 @@ func TestRestoredStateAdoptsTheFencesHistory(t *testing.T) {
 	t.Parallel()
 	nodes, core := newCoreNodes(t, 1)
 	p := nodes[0]
-	p.cfg.Upgrade.Hold = true
-	startAll(t, p)
-	payAtHome(t, p)
-	saved := p.copySnapshot()
+	payInFirstFormat(t, p, core)
+	saved := filepath.Join(t.TempDir(), "backup")
+	must(raftlog.Backup(vfs.Default, p.cfg.DataDir, saved))
 	p.loseFolder()
 	recorded := adapters.Generation{History: "earlier", Number: 3}
 	if err := core.RaiseGeneration(t.Context(), recorded); err != nil {
 		t.Fatal(err)
 	}
-	p.cfg.Upgrade.Hold = false
 	must(node.RestoreWith(p.cfg, saved, node.RestoreOptions{OutsideCore: true}))
 	p.start()
 	k := p.node.Generations()

@@ -27,9 +27,8 @@ const (
 	yieldEvery = time.Minute
 )
 
-// Questions to another node. Release 0.4.0 knows only askFit.
+// Questions to another node.
 const (
-	askFit      = "fit to lead"
 	askRank     = "rank as leader"
 	askSettings = "shared settings"
 	tellYield   = "the leader yields"
@@ -40,7 +39,7 @@ type rank int
 
 const (
 	rankFit      rank = iota
-	rankUnknown       // It is ready, but has not finished a health check, or its release has none.
+	rankUnknown       // It is ready, but has not finished a health check.
 	rankFlawed        // A check has failed, but payments and the backup would work.
 	rankImpaired      // The backup or some brokers would fail, or something hangs.
 	rankUnfit         // Payments would fail.
@@ -100,9 +99,7 @@ func (n *Node) rankHeirs(ctx context.Context) []candidate {
 	for i, m := range heirs {
 		all[i] = candidate{member: m, Rank: rankUnfit}
 		asking.Go(func() {
-			if json.Unmarshal(n.askMember(ctx, m, askRank), &all[i]) != nil && n.askMember(ctx, m, askFit) != nil {
-				all[i].Rank = rankUnknown
-			}
+			_ = json.Unmarshal(n.askMember(ctx, m, askRank), &all[i]) // Without a response, it stays unfit.
 		})
 	}
 	asking.Wait()
@@ -141,10 +138,6 @@ func (n *Node) answerFitness(ctx context.Context, question []byte) ([]byte, bool
 	defer stop()
 	var answer any
 	switch string(question) {
-	case askFit:
-		if n.renewRank(ctx).Rank != rankFit {
-			return nil, true
-		}
 	case askRank:
 		answer = n.renewRank(ctx)
 	case askSettings:

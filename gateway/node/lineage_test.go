@@ -65,7 +65,7 @@ func TestDivergenceRaisesAnAlarm(t *testing.T) {
 	startAll(t, nodes[0], nodes[1], odd)
 	odd.stop()
 	raiseAlarm(t, nodes[:2], &ledger.RaiseAlarm{What: "other", ID: "flipped"})
-	odd.deps.Listen, odd.deps.WatchCommand = nil, func(c []byte) {
+	odd.deps.Listen, odd.deps.WatchCommand = nil, func(_ int, c []byte) {
 		if at := bytes.Index(c, []byte("flipped")); at >= 0 {
 			c[at] ^= 1
 		}

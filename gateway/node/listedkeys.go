@@ -35,7 +35,7 @@ const (
 	keysHangAfter   = 3 * time.Second // longer than the default timeout of a device, whose own error says more
 )
 
-// Questions to another node, which responds with a keysAnswer. Nodes of release 0.2.0 and older do not know them.
+// Questions to another node, which responds with a keysAnswer.
 const (
 	askKeys      = `{"ask":"keys"}`
 	askFreshKeys = `{"ask":"fresh_keys"}` // it reads its key ring again first
@@ -283,14 +283,10 @@ func (n *Node) askForKeys(ctx context.Context, members []consensus.Member, quest
 
 func readKeysAnswer(id string, data []byte, err error) keysAnswer {
 	var a keysAnswer
-	state := wire.KeysUnavailable
-	switch {
-	case errors.Is(err, consensus.ErrOlderMember), err == nil && (json.Unmarshal(data, &a) != nil || a.Node == ""):
-		state = wire.KeysOlder
-	case err == nil && a.Node == id:
+	if err == nil && json.Unmarshal(data, &a) == nil && a.Node == id {
 		return a
 	}
-	return keysAnswer{NodeKeys: wire.NodeKeys{Node: id, State: state, Keys: []wire.PublicKey{}}}
+	return keysAnswer{NodeKeys: wire.NodeKeys{Node: id, State: wire.KeysUnavailable, Keys: []wire.PublicKey{}}}
 }
 
 // answerKeys returns false for questions that are not of this file.

@@ -20,7 +20,7 @@ import (
 func (n *Node) openMembers() error {
 	d := members.Deps{
 		Config: n.cfg, Log: n.log, Group: n.log, Ledger: n.ledger, NotReady: n.checkFitness, Now: n.deps.Clock,
-		Logger: n.deps.Logger,
+		Effects: n.upgrader.Announce, Logger: n.deps.Logger,
 	}
 	for _, a := range n.archives {
 		d.Folders = append(d.Folders, a)

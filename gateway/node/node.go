@@ -113,7 +113,7 @@ type Deps struct {
 	// NoticeTransport calls the platforms' webhooks. It replaces the checks of certificates and of resolved addresses.
 	NoticeTransport http.RoundTripper
 	// WatchCommand shows a simulation each command before this node applies it. It must not keep or change the bytes.
-	WatchCommand func(command []byte)
+	WatchCommand func(format int, command []byte)
 }
 
 // Node is one node of a region.
@@ -181,7 +181,8 @@ type Node struct {
 func New(cfg config.Config, deps Deps) (*Node, error) {
 	n := &Node{
 		cfg: cfg, deps: deps.withDefaults(cfg), self: federation.Region(cfg.Region),
-		registry: prometheus.NewRegistry(), ready: make(chan struct{}), log: versionedLog{jobs: new(leader.Jobs)},
+		registry: prometheus.NewRegistry(), ready: make(chan struct{}),
+		log:    versionedLog{ungatedLog: ungatedLog{jobs: new(leader.Jobs)}},
 		relief: relief{turn: make(chan struct{}, 1), busy: map[net.Conn]bool{}},
 	}
 	if deps.Host == nil { // a host measures its process itself, once
@@ -190,11 +191,11 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 	}
 	for _, step := range []func() error{
 		n.rejectMisleading, n.readMarkers, n.openTelemetry, n.openCrypto, n.openBus, n.openCore, n.openBackupTarget,
-		n.openLog, n.openClockGuard, n.openCertificates,
+		n.openLog, n.openUpgrade, n.openClockGuard, n.openCertificates,
 		n.openGenerations, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
 		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openUpkeep, n.openAPI, n.openAdmin,
 		n.openBackups, n.registerVersion, n.registerDays, n.registerCoreFault, n.registerRecovery, n.openRetention,
-		n.openUpgrade, n.anchorTargets, n.openFitness,
+		n.anchorTargets, n.openFitness,
 	} {
 		if err := step(); err != nil {
 			return nil, errors.Join(n.explainOwner(err), n.close())
@@ -392,16 +393,14 @@ func (n *Node) openPremiums(d *service.Service) error {
 func (n *Node) notReady(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, readyWithin)
 	defer cancel()
-	reasons := slices.Concat(n.listDrainReasons(), n.listDiskFaults(), n.generations.ListReasons(),
-		n.listLineageReasons(), n.listClockReasons())
-	if err := leader.CatchUp(ctx, n.log); err != nil {
+	reasons := slices.Concat(n.listDrainReasons(), n.listDiskFaults(), n.listLineageReasons(), n.listClockReasons())
+	if err := leader.CatchUp(ctx, n.log.ungatedLog); err != nil {
 		reasons = append(reasons, "the node cannot read the latest state")
 	}
-	if n.upgrader.IsDue() {
-		reasons = append(reasons, "the leader has not activated the newest data format yet")
+	if gate := n.upgrader.ListReasons(); len(gate) > 0 {
+		return append(reasons, gate...) // The parts that know the other reasons have not started.
 	}
-	reasons = append(reasons, n.admin.MissingImports(ctx)...)
-	return append(reasons, n.listKeyFaults()...)
+	return slices.Concat(reasons, n.generations.ListReasons(), n.admin.MissingImports(ctx), n.listKeyFaults())
 }
 
 // Ready is closed when the node serves and knows a leader, the rules, the directory and the bus.
@@ -431,26 +430,18 @@ func (n *Node) Run(ctx context.Context) error {
 		return n.log.Run(logCtx)
 	})
 	g, gctx := errgroup.WithContext(work)
-	g.Go(func() error { return n.generations.Run(gctx) })
-	g.Go(n.runOutward(gctx, n.exchange.Run))
 	finishAudit := n.startAudit(gctx, g)
-	for _, a := range n.archives {
-		g.Go(func() error { return a.Run(gctx) })
-	}
-	g.Go(n.runOutward(gctx, n.premiums.Run))
-	g.Go(n.runOutward(gctx, n.runReconciler))
-	g.Go(n.runOutward(gctx, n.runClearing))
-	g.Go(n.runOutward(gctx, n.runNotices))
 	for _, run := range []func(context.Context) error{
-		n.members.Run, n.upgrader.Run, n.expiries.Run, n.certificates.Run, n.rotator.Run, n.upkeep.Run, n.runSnapshots,
-		n.shipper.Run, n.runRetention, n.admin.RunImport, n.monitorKeys, n.watchListedKeys, n.directoryWatch.Run,
-		n.watchReadiness, n.api.WatchLeadership, n.runDrain,
+		n.upgrader.Run, n.members.Run, n.monitorKeys, n.watchReadiness, n.api.WatchLeadership, n.runDrain,
 	} {
 		g.Go(func() error { return run(gctx) })
 	}
-	if n.deps.FS == nil { // a simulation writes nothing to the real disk
-		g.Go(func() error { return n.directoryWatch.KeepCopy(gctx, n.cfg.DataDir) })
-	}
+	g.Go(func() error {
+		if n.upgrader.Await(gctx) {
+			n.startWork(gctx, g)
+		}
+		return nil
+	})
 	if n.isChecked() {
 		g.Go(func() error { return n.runChecks(gctx) })
 	}
@@ -467,6 +458,28 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	n.overview.RecordEnd(ctx, err)
 	return err
+}
+
+// startWork starts the loops that need a state in a data format at which nodes serve.
+func (n *Node) startWork(ctx context.Context, g *errgroup.Group) {
+	for _, run := range []func(context.Context) error{
+		n.exchange.Run, n.premiums.Run, n.runReconciler, n.runClearing, n.runNotices,
+	} {
+		g.Go(n.runOutward(ctx, run))
+	}
+	for _, a := range n.archives {
+		g.Go(func() error { return a.Run(ctx) })
+	}
+	for _, run := range []func(context.Context) error{
+		n.generations.Run, n.expiries.Run, n.certificates.Run, n.rotator.Run, n.upkeep.Run, n.runSnapshots,
+		n.shipper.Run, n.runRetention, n.admin.RunImport, n.watchListedKeys, n.directoryWatch.Run,
+		n.auditor.RunCheckpoints,
+	} {
+		g.Go(func() error { return run(ctx) })
+	}
+	if n.deps.FS == nil { // a simulation writes nothing to the real disk
+		g.Go(func() error { return n.directoryWatch.KeepCopy(ctx, n.cfg.DataDir) })
+	}
 }
 
 // close releases what New has opened itself, the last first.

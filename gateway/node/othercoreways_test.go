@@ -78,15 +78,12 @@ func TestUnavailableFenceAfterEarlierPayments(t *testing.T) {
 // system has the generation of a trial.
 func TestUpgradeDoesNotAdoptOtherCoresHistory(t *testing.T) {
 	t.Parallel()
-	nodes, _ := newCoreNodes(t, 1)
+	nodes, earlier := newCoreNodes(t, 1)
 	p, other := nodes[0], newFamilyCore()
-	p.cfg.Upgrade.Hold = true
-	startAll(t, p)
-	held := payAtHome(t, p)
+	held := payInFirstFormat(t, p, earlier)
 	if err := other.RaiseGeneration(t.Context(), adapters.Generation{History: "trial"}); err != nil {
 		t.Fatal(err)
 	}
-	p.cfg.Upgrade.Hold = false
 	p.restartWithCore(other, "")
 	for end := time.Now().Add(5 * time.Second); time.Now().Before(end); <-time.After(20 * time.Millisecond) {
 		if p.node.Generations().Ledger.InForce().History.ID != "" {

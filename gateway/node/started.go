@@ -47,5 +47,5 @@ func (n *Node) isLoading(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, readyWithin)
 	defer cancel()
-	return leader.CatchUp(ctx, n.log) != nil
+	return leader.CatchUp(ctx, n.log.ungatedLog) != nil
 }

@@ -1,6 +1,6 @@
 package node
 
-// This file connects what lets this node run beside nodes of an older version.
+// This file connects the upgrade of the data format, and puts its gate before the log.
 
 import (
 	"context"
@@ -14,17 +14,23 @@ import (
 	"gongji/gateway/internal/support/telemetry"
 )
 
-// versionedLog is the log as all parts of a node get it, so that none can go round the effects version.
-type versionedLog struct {
+// ungatedLog is the log for the upgrade itself.
+type ungatedLog struct {
 	*raftlog.Node
 
-	ledger *ledger.Ledger
-	serves func() bool // see generation.Keeper.Serves
-	jobs   *leader.Jobs
+	jobs *leader.Jobs
 }
 
 // Jobs is for leader.JobsOf.
-func (l versionedLog) Jobs() *leader.Jobs { return l.jobs }
+func (l ungatedLog) Jobs() *leader.Jobs { return l.jobs }
+
+// versionedLog is the log as all parts of a node get it, so that none can go round the effects version.
+type versionedLog struct {
+	ungatedLog
+
+	ledger *ledger.Ledger
+	serves func() bool // see generation.Keeper.Serves
+}
 
 // Propose refuses a command that not every member knows. It also refuses new business while the node does not serve,
 // because an empty region with a first grant would pass for an old one.
@@ -35,16 +41,25 @@ func (l versionedLog) Propose(ctx context.Context, command []byte) ([]byte, erro
 	return upgrade.Propose(ctx, l.Node, l.ledger, command)
 }
 
-// watchedLedger lets a simulation see whether an older program would have known each command.
+// Read fails while the gate is closed.
+func (l versionedLog) Read(ctx context.Context, view func(consensus.Reader) error) error {
+	return upgrade.Read(ctx, l.Node, l.ledger, view)
+}
+
+// watchedLedger lets a simulation see each command, with the data format at which it is applied.
 type watchedLedger struct {
 	*machine.Machine
 
-	watch func(command []byte)
+	watch func(format int, command []byte)
 }
 
 // Apply shows the command, and applies it.
 func (l watchedLedger) Apply(txn consensus.Txn, c consensus.Command) ([]byte, error) {
-	l.watch(c.Data)
+	f, err := ledger.ReadFormat(txn)
+	if err != nil {
+		return nil, err
+	}
+	l.watch(f.Format, c.Data)
 	return l.Machine.Apply(txn, c)
 }
 
@@ -57,7 +72,8 @@ func (n *Node) chooseStateMachine() consensus.StateMachine {
 
 func (n *Node) openUpgrade() error {
 	n.upgrader = upgrade.New(upgrade.Deps{
-		Log: n.log, Ledger: n.ledger, Ask: n.members.AskEffects, Without: n.cfg.Upgrade.Without, Logger: n.deps.Logger,
+		Log: n.log.ungatedLog, Ledger: n.ledger, Config: n.cfg.Upgrade, Logger: n.deps.Logger,
+		Ask: func(ctx context.Context) map[string]int { return n.members.AskEffects(ctx) }, // It is made later.
 	})
 	set := telemetry.NewMetricSet(n.registry)
 	set.GaugeFunc("gongji_effects_version", "The effects version that is active in the region.",

@@ -25,7 +25,7 @@ func (n *Node) listWarnings() []string {
 // listOtherWarnings returns the warnings for which the console has no problem of its own.
 func (n *Node) listOtherWarnings() []string {
 	return slices.Concat(n.listMemberWarnings(), n.upgrader.ListWarnings(), n.generations.ListWarnings(),
-		n.listInboxWarnings(), n.listConfigWarnings(), n.files.ListWarnings(), n.listCoreWarnings(),
+		n.listConfigWarnings(), n.files.ListWarnings(), n.listCoreWarnings(),
 		n.api.ListWarnings())
 }
 
@@ -64,15 +64,6 @@ func (n *Node) listPaymentBlocks() []admin.Finding {
 				Fix("Contact the federation authority.", "请联系联盟办公室。")))
 	}
 	return out
-}
-
-// listInboxWarnings reports a directory that is ahead of the region's nodes.
-func (n *Node) listInboxWarnings() []string {
-	if !n.ledger.InForce().AwaitsInbox() {
-		return nil
-	}
-	return []string{"the directory gives this region an inbox, which needs effects version 8: start every node of the " +
-		"region with this release / 目录已为本统筹区启用收件箱，需要效果版本 8：请用本版本启动本统筹区的全部节点"}
 }
 
 // listDiskWarnings tells of a disk that fills up. The node stays ready, since captures and releases have to reach it.

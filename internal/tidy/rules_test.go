@@ -423,6 +423,32 @@ func TestPlainHeaders(t *testing.T) {
 	}
 }
 
+func TestOldFormats(t *testing.T) {
+	t.Parallel()
+	rules := tidy.Rules()
+	rule := rules[slices.IndexFunc(rules, func(r tidy.Rule) bool { return r.Name == "old-formats" })]
+	const service = "gateway/internal/serving/service/x.go"
+	for _, c := range []struct {
+		file, expression string
+		want             int
+	}{
+		{service, "in.Format < ledger.FormatWallet", 1},
+		{service, "in.ReplaysBefore(ledger.FormatBills)", 1},
+		{service, "in.Format >= 7", 1},
+		{"gateway/node/x.go", "in.Format < ledger.FormatServed", 1},
+		{service, "in.Format < ledger.FormatNewest", 0},
+		{service, "ledger.FormatMonth(month)", 0},
+		{"gateway/internal/serving/service/x_test.go", "ledger.FormatWallet", 0},
+		{"gateway/internal/fsm/apply/payer/x.go", "x.ReplaysBefore(ledger.FormatWallet)", 0},
+		{"gateway/internal/cluster/upgrade/x.go", "in.Format < ledger.FormatServed", 0},
+	} {
+		found := rule.Check(loadTree(t, map[string]string{".gitignore": "", c.file: "package x\n\nvar a = " + c.expression}))
+		if len(found) != c.want {
+			t.Errorf("%s in %s: %v", c.expression, c.file, found)
+		}
+	}
+}
+
 func TestLoadNeedsIgnoreFile(t *testing.T) {
 	t.Parallel()
 	if _, err := tidy.Load(fstest.MapFS{}); err == nil {

@@ -198,6 +198,7 @@ func Rules() []Rule {
 		{"package-doc", checkPackageDoc},
 		{"comments-name-their-own", checkCommentNames},
 		{"plain-headers", checkHeaders},
+		{"old-formats", checkOldFormats},
 		{"todo-form", checkTodo},
 		{"changelog", checkChangelog},
 		{"file-size", checkSize},

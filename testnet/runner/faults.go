@@ -118,7 +118,7 @@ func (h *hooks) installFor(peer string, now func() time.Time) (node.Deps, error)
 	return deps, nil
 }
 
-func (h *hooks) flipBits(command []byte) {
+func (h *hooks) flipBits(_ int, command []byte) {
 	if word := []byte(h.present.Load().FlipWord); len(word) > 0 && bytes.Contains(command, word) {
 		copy(command, bytes.ReplaceAll(command, word, append([]byte{word[0] ^ 1}, word[1:]...)))
 	}

@@ -96,7 +96,7 @@ type drillKind struct {
 func listDrills() []drillKind {
 	return []drillKind{
 		{"storm", 4, 2, func(*drill) error { return nil }, (*drill).playStorm},
-		{"upgrade", 2, 1, (*drill).installOlderProgram, (*drill).playUpgrade},
+		{"upgrade", 2, 1, (*drill).startWithoutMember, (*drill).playUpgrade},
 		{"members", 2, memberFaults, (*drill).makeArchiveFolder, (*drill).playReplacement},
 		{"backup", 2, 1, (*drill).makeArchiveFolder, (*drill).playRestore},
 		{"reads", 2, 1, (*drill).makeArchiveFolder, (*drill).playHandovers},

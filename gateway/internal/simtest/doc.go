@@ -147,11 +147,9 @@
 // In the other drills, an operator maintains one region of three nodes during payments and some
 // faults. The other regions have one node each. The storm's checks apply, and each drill adds its own:
 //
-//   - upgrade: The nodes are upgraded one by one. A node with upgrade.hold represents the older program. While any
-//     member has that setting, whether it is running or not, it receives no newer command and the effects version is
-//     unchanged. Afterward, the effects version increases, and in a changeover the region then gets its inbox. The
-//     nodes of a region that has an inbox from the start are only restarted one by one. Settle and reverse give no
-//     result before the upgrade has finished.
+//   - upgrade: One member of the new region stops, and the others must serve nothing until it responds. No node
+//     applies any command but the upgrade below the format at which nodes serve. The nodes are then restarted one by
+//     one, first with upgrade.hold and then without it.
 //   - members: A member is replaced while a node is down, is partitioned or crashes. The region never has fewer voters
 //     than before, and the change finishes while the fault lasts. The new member can serve archived evidence.
 //   - backup: The region is backed up after evidence has been removed from its state. It then loses all disks and is

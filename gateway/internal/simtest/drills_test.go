@@ -59,7 +59,7 @@ func (d *drill) playDrill() error {
 // chooseSubject draws the region that the operator works on, and leaves the others one node each.
 func (d *drill) chooseSubject() {
 	d.patience, d.subject = drillPatience, pickOne(d.rng, d.regions)
-	if d.plan.hasDrill("upgrade") || d.plan.hasDrill("flood") && d.routes == routesIsolated {
+	if d.plan.hasDrill("flood") && d.routes == routesIsolated {
 		d.subject = d.oddRegion
 	}
 	if d.plan.hasDrill("unfit") || d.plan.hasDrill("repair") {
@@ -84,9 +84,7 @@ func (d *drill) playRound(work func() error, kinds ...faultKind) error {
 		f.region, f.node, f.length = d.subject, d.rng.IntN(nodesEach), min(f.length, roundLength/4)
 		round.Go(func() { d.injectFault(f) })
 	}
-	if !slices.ContainsFunc(d.subject.machines, func(m *machine) bool { return m.older.Load() }) {
-		round.Go(func() { d.playChangeover(roundLength) })
-	}
+	round.Go(func() { d.playChangeover(roundLength) })
 	if err := work(); err != nil {
 		if !errors.Is(err, errReported) {
 			d.events.reportFailure("%v", err)

@@ -35,7 +35,7 @@ type machine struct {
 	id     string
 	addr   string
 	offset atomic.Int64 // how far its clock is ahead of the true time, in nanoseconds
-	older  atomic.Bool  // its node stands for the program before; changed only while it is down
+	holds  atomic.Bool  // its next node starts with upgrade.hold
 	// isLost is set when its region has been given up. Platforms no longer reach it, and it may stop as superseded.
 	isLost atomic.Bool
 	// isCutOff is set while it cannot reach its core system.
@@ -114,7 +114,7 @@ func (m *machine) nodeConfig() config.Config {
 	c.Unsigned, c.Operators.None = true, true
 	c.National.SecretsFile = m.w.secretsFile
 	c.Backup.Target = m.region.target
-	c.Upgrade.Hold = m.older.Load()
+	c.Upgrade.Hold = m.holds.Load()
 	if dir := m.region.archives; dir != "" {
 		c.Evidence = config.Evidence{ArchiveDir: filepath.Join(dir, m.id, "evidence"), KeepDays: 1, ArchiveMessages: 30}
 		c.Audit.ArchiveDir, c.Audit.KeepDays = filepath.Join(dir, m.id, "audit"), 1
@@ -154,8 +154,8 @@ func (m *machine) start() error {
 	if m.w.plan.defaultTuning {
 		deps.Tuning, deps.Settle, deps.Cache = raftlog.Tuning{}, exchange.Timing{}, nil
 	}
-	if m.older.Load() {
-		deps.WatchCommand = m.checkOlderCommand
+	if m.w.plan.hasDrill("upgrade") {
+		deps.WatchCommand = m.checkFormat
 	}
 	if m.region.core != nil {
 		link := &coreLink{Core: m.region.core, run: l}

@@ -105,13 +105,9 @@ func drawSettings(seed uint64) plan {
 
 // planDrill returns a plan that has only a drill. The drill removes the nodes that it does not need.
 func planDrill(seed uint64, d drillKind) plan {
-	p := plan{seed: seed, drill: d, routes: chooseRoutes(seed), kafka: true, regions: []regionPlan{
+	return plan{seed: seed, drill: d, routes: chooseRoutes(seed), kafka: true, regions: []regionPlan{
 		{core: coreEmbedded, nodes: nodesEach}, {core: coreEmbedded, nodes: nodesEach}, {core: coreFull, nodes: nodesEach},
 	}}
-	if d.name == "upgrade" { // its first seed has a changeover, because the older program has no inbox
-		p.routes = chooseRoutes(seed + 1)
-	}
-	return p
 }
 
 func (p plan) hasDrill(names ...string) bool { return slices.Contains(names, p.drill.name) }

@@ -16,7 +16,6 @@ import (
 	"gongji/federation"
 	"gongji/federation/root"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/fsm/ledger"
 )
 
 var routesFlag = flag.String("routes", "", "inboxes, isolated, changeover or pairs; if empty, the seed decides")
@@ -49,9 +48,7 @@ func (w *world) planRoutes(data *federation.DirectoryData) error {
 		return fmt.Errorf("-routes has the unknown value %q", w.routes)
 	}
 	allPresent := w.plan.hasDrill("", "recovery") // the fourth member never responds to a region in recovery
-	w.oddRegion = pickOne(w.newStream("routes"), slices.DeleteFunc(slices.Clone(w.regions), func(r *region) bool {
-		return w.plan.hasDrill("upgrade") && r.core != nil // the older program cannot set up such a region
-	}))
+	w.oddRegion = pickOne(w.newStream("routes"), w.regions)
 	for i := range data.Members {
 		m := &data.Members[i]
 		isOld := string(m.Code) == w.oddRegion.code || m.Code == lostRegionCode
@@ -114,10 +111,6 @@ func (w *world) playChangeover(during time.Duration) {
 	}
 	rng, code := w.newStream("changeover"), federation.Region(w.oddRegion.code)
 	time.Sleep(time.Duration(rng.Int64N(int64(during / 2))))
-	w.retryUntilStopped(func() bool {
-		format, err := w.oddRegion.pickMachine(rng).readVersion()
-		return err == nil && format >= ledger.FormatInbox
-	})
 	w.issueDirectory(rng, "raises the protocol of "+string(code), func(data *federation.DirectoryData) error {
 		return root.SetProtocol(data, code, federation.ProtocolInbox)
 	})

@@ -66,7 +66,7 @@ func (s *swarm) limitApp(form string) error {
 	r := pickOne(dice, s.regions)
 	form = fmt.Sprintf(`{"institutions":["H%s00001","T%[1]s00001"],%s`, r.code, form[1:])
 	if err := r.askAnyAdmin(http.MethodPost, "/platforms", form, nil); err != nil {
-		s.tell("the key stays unlimited in %s: %v", r.code, err) // The region may be down, or not upgraded.
+		s.tell("the key stays unlimited in %s: %v", r.code, err) // The region may be down.
 		return nil
 	}
 	b := s.newBill(r, s.citizens[0], 100)

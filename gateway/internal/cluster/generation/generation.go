@@ -81,7 +81,6 @@ type inForce struct {
 	id         string
 	generation uint64
 	active     bool
-	format     int
 }
 
 // New makes a Keeper and starts nothing.
@@ -98,7 +97,7 @@ func New(d Deps) *Keeper {
 // Notify takes the effects of applied entries. It does not block.
 func (k *Keeper) Notify(e ledger.Effects) {
 	all := k.Ledger.InForce()
-	now := inForce{all.History.ID, all.History.Generation, isActive(all.History), all.Format}
+	now := inForce{all.History.ID, all.History.Generation, isActive(all.History)}
 	if now != *k.applied.Load() {
 		k.applied.Store(new(now))
 		signal(k.wake)

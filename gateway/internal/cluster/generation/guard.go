@@ -92,7 +92,7 @@ func (k *Keeper) judgeBlank(ctx context.Context, s facts) verdict {
 	if unnamed && k.isListening() {
 		return verdict{works: true, reason: listening()}
 	}
-	if unnamed && k.mayName() {
+	if unnamed && leader.Leads(k.Log) {
 		k.proposeName(ctx, k.guard.name)
 	}
 	return verdict{}
@@ -189,7 +189,7 @@ func (k *Keeper) isListening() bool {
 	switch {
 	case k.PeerWait == 0:
 		return false
-	case in.Directory == nil, in.AwaitsInbox(): // no peer can be heard yet
+	case in.Directory == nil: // no peer can be heard yet
 		return true
 	case len(in.Directory.Peers(in.Self)) == 0:
 		return false
@@ -204,7 +204,7 @@ func (k *Keeper) isListening() bool {
 // nameOldHistory names a history that began before there were names. It takes the name that the core system has, and
 // after a restore that of the target, so it waits until they respond.
 func (k *Keeper) nameOldHistory(ctx context.Context, s facts) {
-	if !k.mayName() {
+	if !leader.Leads(k.Log) {
 		return
 	}
 	id := k.newID()
@@ -229,10 +229,6 @@ func (k *Keeper) nameOldHistory(ctx context.Context, s facts) {
 		}
 	}
 	k.proposeName(ctx, &ledger.NameHistory{ID: id})
-}
-
-func (k *Keeper) mayName() bool {
-	return k.Ledger.InForce().Format >= ledger.FormatRecovery && leader.Leads(k.Log)
 }
 
 func (k *Keeper) proposeName(ctx context.Context, c *ledger.NameHistory) {

@@ -83,15 +83,14 @@ func (k *Keeper) compareNewest(ctx context.Context, p Place, finding *coreFindin
 	}
 	k.Logger.WarnContext(ctx, "accepted a core system without the region's newest records, because new_core is set")
 	k.core.passed = passedMarks{}
-	isOther := finding.isOther && k.Ledger.InForce().Format >= ledger.FormatBills
-	return k.proposeMark(ctx, &ledger.MarkCore{Forget: &e.mark, IsOther: isOther})
+	return k.proposeMark(ctx, &ledger.MarkCore{Forget: &e.mark, IsOther: finding.isOther})
 }
 
 // findLoss returns the first mark that the core system lacks, or the zero value. Payments may be waiting, so it queries
 // all marks at the same time.
 func (k *Keeper) findLoss(ctx context.Context, p Place, e *expectation) (ledger.CoreMark, error) {
 	passed := &k.core.passed
-	if passed.revision != e.loss.Revision || k.Ledger.InForce().Format < ledger.FormatBills {
+	if passed.revision != e.loss.Revision {
 		*passed = passedMarks{revision: e.loss.Revision}
 	}
 	placed, ended := e.listMarks()
@@ -116,7 +115,7 @@ func (k *Keeper) findLoss(ctx context.Context, p Place, e *expectation) (ledger.
 
 // storeLoss writes a loss to the log, so that the next leader stops too. An empty mark ends the stop.
 func (k *Keeper) storeLoss(ctx context.Context, e *expectation, lacks ledger.CoreMark) error {
-	if lacks == e.loss.Lacks || k.Ledger.InForce().Format < ledger.FormatBills {
+	if lacks == e.loss.Lacks {
 		return nil
 	}
 	return k.proposeMark(ctx, &ledger.MarkCore{Lacks: &lacks, Revision: e.loss.Revision})
@@ -157,7 +156,7 @@ func (k *Keeper) noteFenced(ctx context.Context) error {
 }
 
 func (k *Keeper) proposeMark(ctx context.Context, c *ledger.MarkCore) error {
-	if k.Ledger.InForce().Format < ledger.FormatRoutine || !leader.Leads(k.Log) {
+	if !leader.Leads(k.Log) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, callMax)

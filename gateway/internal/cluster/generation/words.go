@@ -113,7 +113,7 @@ var errRepairing = bilingual.Errorf("the core system is being repaired: payments
 
 // describeOutdated advises new_core during a recovery, which must end before a repair can begin.
 func (p Place) describeOutdated(missing string, in ledger.InForce) error {
-	if p.HasHolds && in.Format >= ledger.FormatBills && !in.History.InRecovery() {
+	if p.HasHolds && !in.History.InRecovery() {
 		return bilingual.Errorf("%w or their newest changes (%s), so it may be an outdated copy: point adapter at the "+
 			"current system or, if that data is lost, run gateway core repair (see docs/operations/recovery.md)",
 			"%.0w核心系统缺少最新的记录（%s），可能是过期的副本：请将 adapter 指向当前系统；如数据确已丢失，请执行 gateway core repair",

@@ -57,7 +57,7 @@ func (k *Keeper) makeCard() card {
 	lead, _ := k.Log.Leadership()
 	return card{
 		Region: k.Config.Region, ID: self.ID, API: self.API, Admin: k.findAdminURL(self.Addr), Site: self.Site,
-		Leads: lead.Leader, Change: k.describeChange(), Members: k.ListMembers(), Effects: k.announceEffects(),
+		Leads: lead.Leader, Change: k.describeChange(), Members: k.ListMembers(), Effects: k.Effects(),
 	}
 }
 

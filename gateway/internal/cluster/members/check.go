@@ -4,7 +4,6 @@ package members
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,7 +23,6 @@ const (
 	stateFollows = "follows"
 	stateBehind  = "behind"
 	stateAway    = "away"
-	stateOlder   = "older"
 )
 
 // ObstacleError is what stands against a change, with its cure.
@@ -64,8 +62,6 @@ func (k *Keeper) probeMembers(ctx context.Context, all []consensus.Member) map[s
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
-			case errors.Is(err, consensus.ErrOlderMember):
-				states[m.ID] = stateOlder
 			case err != nil || there.ID != m.ID:
 				states[m.ID] = stateAway
 			case !there.Votes || there.Applied+threshold.FollowerLag < applied:
@@ -131,12 +127,6 @@ func (k *Keeper) checkStart(ctx context.Context, o *access.OrderMembers) error {
 		findMember(all, o.ID).Addr = o.Peer
 	}
 	states := k.probeMembers(ctx, all)
-	for _, m := range all {
-		if states[m.ID] == stateOlder {
-			return waitFor("%s runs an older version, which this change would stop. Upgrade it first.",
-				"%s 运行的是旧版程序，变更会使其停止。请先升级。", m.ID)
-		}
-	}
 	if isJoin(o) { // it gets its vote only when it works
 		all, states[o.ID] = append(all, consensus.Member{ID: o.ID, Voter: true}), stateFollows
 	}

@@ -8,15 +8,7 @@ import (
 	"sync"
 
 	"gongji/consensus"
-	"gongji/gateway/internal/fsm/ledger"
 )
-
-func (k *Keeper) announceEffects() int {
-	if k.Config.Upgrade.Hold {
-		return max(k.Ledger.InForce().Format, ledger.FormatFirst)
-	}
-	return ledger.FormatNewest
-}
 
 // AskEffects returns what each member announces now, by id; 0 for one that does not answer. Nothing is remembered,
 // since a node may come back with an older program.
@@ -30,8 +22,8 @@ func (k *Keeper) AskEffects(ctx context.Context) map[string]int {
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
-			case errors.Is(err, consensus.ErrUnknown): // release 0.1.0 refuses the question
-				announced[m.ID] = ledger.FormatFirst
+			case errors.Is(err, consensus.ErrUnknown): // Release 0.1.0 rejects the question, and must still be recognized.
+				announced[m.ID] = 1
 			case err != nil || c.ID != m.ID:
 				announced[m.ID] = 0
 			default:

@@ -53,6 +53,7 @@ type Deps struct {
 	Ledger   *ledger.Ledger
 	Folders  []Folder                           // in the same order on all nodes
 	NotReady func(ctx context.Context) []string // what keeps this node from working
+	Effects  func() int                         // the highest effects version that this node agrees to
 	Now      func() time.Time
 	Logger   *slog.Logger
 }

@@ -19,6 +19,7 @@ import (
 	"gongji/gateway/internal/cluster/members"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
@@ -38,9 +39,9 @@ type region struct {
 type testNode struct {
 	*members.Keeper
 
-	r                                        *region
-	away, behind, older, used, keyless, full bool
-	files                                    map[string][]byte
+	r                                 *region
+	away, behind, used, keyless, full bool
+	files                             map[string][]byte
 }
 
 type followerLog struct{ consensus.Log }
@@ -64,7 +65,7 @@ func withRegion(t *testing.T, act func(r *region)) {
 			d := members.Deps{
 				Config: config.Config{NodeID: id, Peers: []config.Peer{{ID: id, Addr: id}}}, Log: state.Log, Group: r,
 				Ledger: state.Ledger, Folders: []members.Folder{n}, NotReady: n.listReasons, Now: time.Now,
-				Logger: slog.New(slog.DiscardHandler),
+				Effects: func() int { return ledger.FormatNewest }, Logger: slog.New(slog.DiscardHandler),
 			}
 			if i > 0 {
 				d.Log = followerLog{d.Log}
@@ -106,8 +107,6 @@ func (r *region) ProbeNode(_ context.Context, addr string) (consensus.Presence, 
 	switch n := r.nodes[addr]; {
 	case n == nil || n.away:
 		return consensus.Presence{}, io.EOF
-	case n.older:
-		return consensus.Presence{}, consensus.ErrOlderMember
 	case n.used:
 		return consensus.Presence{ID: addr, LastIndex: 1}, nil
 	default:
@@ -201,7 +200,6 @@ func TestOrdersRefused(t *testing.T) {
 			{&r.nodes["c"].away, order{Leaves: "b"}, "no quorum"},
 			{&r.nodes["c"].behind, order{Leaves: "b"}, "no quorum"},
 			{&r.nodes["c"].away, order{ID: "b", From: "b", Peer: "nowhere"}, "no quorum"},
-			{&r.nodes["c"].older, order{ID: "d", Peer: "d"}, "older version"},
 			{&r.nodes["d"].away, order{ID: "d", Peer: "d"}, "Start it first"},
 			{&r.nodes["d"].used, order{ID: "d", Peer: "d"}, "a log of its own"},
 			{new(bool), order{ID: "d", Peer: "e"}, "Correct the address"},

@@ -33,8 +33,12 @@ func HasVersion(ctx context.Context, log consensus.Log, l *ledger.Ledger, versio
 	return format >= version, err
 }
 
-// Propose proposes a command if every member knows it, and answers with Refusal otherwise.
+// Propose proposes a command if every member knows it, and responds with Refusal otherwise. While the gate is closed,
+// the error is consensus.ErrNoLeader, so the caller retries.
 func Propose(ctx context.Context, log consensus.Log, l *ledger.Ledger, command []byte) ([]byte, error) {
+	if !passes(l, command) {
+		return nil, consensus.ErrNoLeader
+	}
 	if l.InForce().Format == ledger.FormatNewest {
 		return log.Propose(ctx, command)
 	}

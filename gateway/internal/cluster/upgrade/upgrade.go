@@ -1,9 +1,11 @@
-// Package upgrade supports rolling upgrades, during which two versions of the program run in one region.
+// Package upgrade brings a region's state to the newest data format, and keeps a node from working before that is safe.
 //
-// The effects version, which selects how commands are applied and stored, is recorded in the Raft log. While it is that
-// of the older program, the newer program proposes only commands that the older one knows (log.go), and its ledger
-// writes records in the older format. The leader raises the effects version when every member announces the newer
-// version, and then converts the older records page by page.
+// The effects version, which selects how commands are applied and stored, is recorded in the Raft log. The leader
+// raises it when every member announces the newest version, and then converts the older records page by page. Until
+// then, a node proposes only commands that the previous release knows, so a region upgrades node by node.
+//
+// Below ledger.FormatServed, a node does nothing else (gate.go). A new region begins there too, because its empty log
+// looks like that of the first release.
 package upgrade
 
 import (
@@ -16,6 +18,7 @@ import (
 	"time"
 
 	"gongji/consensus"
+	"gongji/gateway/config"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/lists"
@@ -24,17 +27,15 @@ import (
 const (
 	pagesPerSecond = 50
 	askEvery       = 200 * time.Millisecond
-	// startGrace is how long a node waits for members that start with it, before it serves at the older version.
-	startGrace = 5 * time.Second
 )
 
 // Deps are what an Upgrader works with.
 type Deps struct {
-	Log     consensus.Log
-	Ledger  *ledger.Ledger
-	Ask     func(ctx context.Context) map[string]int // what each member announces; 0: it does not answer
-	Without []string                                 // members that are not waited for while they do not answer
-	Logger  *slog.Logger
+	Log    consensus.Log // without the gate
+	Ledger *ledger.Ledger
+	Ask    func(ctx context.Context) map[string]int // what each member announces; 0: it does not respond
+	Config config.Upgrade
+	Logger *slog.Logger
 }
 
 // Upgrader is one node's part in an upgrade. Safe for concurrent use.
@@ -43,7 +44,6 @@ type Upgrader struct {
 
 	mu      sync.Mutex
 	waiting []string // members that have not announced the newest version
-	lasts   bool     // the wait has been more than that of a start
 }
 
 // New makes an upgrader, and starts nothing.
@@ -52,21 +52,40 @@ func New(d Deps) *Upgrader { return &Upgrader{Deps: d} }
 // Version returns the effects version in force.
 func (u *Upgrader) Version() int { return max(u.Ledger.InForce().Format, ledger.FormatFirst) }
 
-// Run works until the state has the newest format, or ctx ends.
+// Announce returns the highest effects version that this node agrees to. With upgrade.hold, it agrees to none while
+// the gate is closed, because the other members would take a lower number for an older program.
+func (u *Upgrader) Announce() int {
+	switch {
+	case !u.Config.Hold:
+		return ledger.FormatNewest
+	case isOpen(u.Ledger):
+		return u.Version()
+	}
+	return 0
+}
+
+// Run works until the state has the newest format, or ctx ends. An error stops the node.
 func (u *Upgrader) Run(ctx context.Context) error {
 	job := leader.BeginJob(u.Log, "conversion of stored data", "转换存量数据")
 	defer job.End()
 	job.Rate = pagesPerSecond * ledger.PageMax
-	for began := time.Now(); ctx.Err() == nil; {
-		before := u.Version()
+	for ctx.Err() == nil {
+		isNewest := u.Version() == ledger.FormatNewest
 		done, err := leader.ReadOwnState(u.Log, u.Ledger, isConverted)
-		if done && err == nil && before == ledger.FormatNewest {
+		if done && err == nil && isNewest {
 			break
 		}
-		agreed := before == ledger.FormatNewest || u.askMembers(ctx, began)
 		lead, changed := u.Log.Leadership()
+		agreed := isNewest
+		if !agreed {
+			announced := u.Ask(ctx)
+			if err = u.checkStart(ctx, announced); err != nil {
+				return err
+			}
+			agreed = u.noteWaiting(announced)
+		}
 		if agreed && lead.Leader {
-			u.proposePage(ctx, before)
+			u.proposePage(ctx)
 			_ = job.Yield(ctx, ledger.PageMax) // The loop checks the context.
 			continue
 		}
@@ -80,8 +99,13 @@ func (u *Upgrader) Run(ctx context.Context) error {
 }
 
 // proposePage raises the version if necessary, and converts one page. After a failure, Run finds the state unchanged.
-func (u *Upgrader) proposePage(ctx context.Context, before int) {
+func (u *Upgrader) proposePage(ctx context.Context) {
+	before := u.Version()
+	isBlank, _ := leader.ReadOwnState(u.Log, u.Ledger, ledger.View.IsBlank) // An error only adds two log lines.
 	out, err := leader.Propose(ctx, u.Log, &ledger.Upgrade{Format: ledger.FormatNewest})
+	if before == ledger.FormatFirst && isBlank {
+		return // For its operators, a new region has nothing to upgrade.
+	}
 	if now := u.Version(); now > before {
 		u.Logger.InfoContext(ctx, "the effects version increased", slog.Int("from", before), slog.Int("to", now))
 	}
@@ -100,39 +124,34 @@ func isConverted(v ledger.View) (bool, error) {
 	return v.HasNewKeys()
 }
 
-// askMembers reports whether all members announce the newest version.
-func (u *Upgrader) askMembers(ctx context.Context, began time.Time) bool {
-	announced := u.Ask(ctx)
+// noteWaiting remembers the members that do not announce the newest version, and reports whether there are none.
+func (u *Upgrader) noteWaiting(announced map[string]int) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.waiting = nil
 	for _, id := range lists.Keys(announced) {
 		version := announced[id]
-		if version >= ledger.FormatNewest || version == 0 && slices.Contains(u.Without, id) {
+		if version >= ledger.FormatNewest || version == 0 && slices.Contains(u.Config.Without, id) {
 			continue
 		}
 		u.waiting = append(u.waiting, id)
-		u.lasts = u.lasts || version != 0 || time.Since(began) > startGrace
 	}
 	return len(announced) > 0 && len(u.waiting) == 0
 }
 
-// IsDue reports whether the version is about to rise at this node's start. The node is not ready before that, so that
-// the first calls to a new region find all of it working.
-func (u *Upgrader) IsDue() bool {
+func (u *Upgrader) nameWaiting() string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return !u.lasts && u.Version() < ledger.FormatNewest
+	return strings.Join(u.waiting, ", ")
 }
 
-// ListWarnings names the members that the upgrade waits for.
+// ListWarnings names the members that the upgrade of a serving region waits for.
 func (u *Upgrader) ListWarnings() []string {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if len(u.waiting) == 0 || u.Version() == ledger.FormatNewest {
+	waiting := u.nameWaiting()
+	if waiting == "" || !isOpen(u.Ledger) || u.Version() == ledger.FormatNewest {
 		return nil
 	}
 	return []string{fmt.Sprintf("the effects version remains %[1]d, so new features are unavailable: start %[2]s with "+
 		"this version of the gateway and without upgrade.hold / 效果版本仍为 %[1]d，新功能暂不可用：请以本版程序启动 %[2]s，且不设 upgrade.hold",
-		u.Version(), strings.Join(u.waiting, ", "))}
+		u.Version(), waiting)}
 }
