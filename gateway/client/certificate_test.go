@@ -37,7 +37,7 @@ func TestCertificateIsKeptRenewed(t *testing.T) {
 	}
 	err = errors.Join(err, failed, os.WriteFile(files.Cert, issue(public), 0o600), os.WriteFile(files.Key, key, 0o600),
 		os.WriteFile(files.CA, ca.Root, 0o600))
-	node := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	node := httptest.NewUnstartedServer(echoing(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Gongji-Certificate-Expires", client.FormatTime(r.TLS.PeerCertificates[0].NotAfter))
 		var answer client.PlatformCertificate
 		if r.URL.Path == "/v1/certificate" {

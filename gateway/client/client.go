@@ -100,9 +100,7 @@ type Client struct {
 	attempt  time.Duration
 	patience time.Duration
 
-	// These say how long Settle waits for the capture. Both are zero with Options.SkipCaptureWait.
-	settleQuery string
-	settleWait  time.Duration // at an older region
+	settleQuery string // how long Settle waits for the capture; empty with Options.SkipCaptureWait
 
 	certified *certifiedTransport       // nil without Options.Certificate
 	expires   atomic.Pointer[time.Time] // as the last response has warned
@@ -146,7 +144,7 @@ func New(o Options) (*Client, error) {
 	}
 	c.pool = newPool(o.Connections)
 	if !o.SkipCaptureWait { // The result is final even if the capture takes longer.
-		c.settleQuery, c.settleWait = "?wait=5", 5*time.Second
+		c.settleQuery = "?wait=5"
 	}
 	if o.Certificate != nil {
 		if err := c.useCertificate(*o.Certificate); err != nil {
@@ -287,7 +285,7 @@ func (c *Client) sendOnce(ctx context.Context, r Request, body []byte) (Answer, 
 	}
 	a, err := c.exchange(req, body)
 	if err != nil {
-		if errors.Is(err, errForeign) {
+		if errors.Is(err, errForeign) || errors.Is(err, errNoEcho) {
 			c.http.CloseIdleConnections() // the right response may still arrive on this connection
 		}
 		if !errors.Is(ctx.Err(), context.Canceled) {
@@ -314,8 +312,9 @@ func (c *Client) exchange(req *http.Request, body []byte) (Answer, error) {
 		return Answer{}, fmt.Errorf("client: %w", err)
 	}
 	defer func() { _ = resp.Body.Close() }()
-	if err = checkEcho(req, resp); err != nil {
-		return Answer{}, err
+	if isEchoed, failed := checkEcho(req, resp); !isEchoed {
+		// Only the status and Retry-After of a proxy's error count. Without its body, the outcome is unknown.
+		return Answer{Status: resp.StatusCode, Header: resp.Header}, failed
 	}
 	c.noteExpiry(resp.Header)
 	a := Answer{
@@ -335,7 +334,7 @@ func (c *Client) exchange(req *http.Request, body []byte) (Answer, error) {
 		return a, errors.Join(ErrAnswer, err)
 	}
 	if isSuccess(a.Status) && strings.HasPrefix(req.URL.Path, "/v1/") {
-		err = checkDocument(req, body, a.Body, resp.Header.Get(headerCall) != "")
+		err = checkDocument(req, body, a.Body)
 	}
 	return a, err
 }

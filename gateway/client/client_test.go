@@ -30,10 +30,18 @@ type node struct {
 	heads   []http.Header
 }
 
+// echoing returns the Gongji-Call of each request, as a gateway does.
+func echoing(serve http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Gongji-Call", r.Header.Get("Gongji-Call"))
+		serve(w, r)
+	}
+}
+
 func newNode(t *testing.T, script ...http.HandlerFunc) *node {
 	t.Helper()
 	n := &node{script: script}
-	n.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	n.Server = httptest.NewServer(echoing(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
 			t.Error(err)

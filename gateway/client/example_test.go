@@ -22,6 +22,7 @@ func Example() {
 		return
 	}
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Gongji-Call", r.Header.Get("Gongji-Call"))
 		sig, err := base64.StdEncoding.DecodeString(r.Header.Get("Gongji-Signature"))
 		if err != nil || len(sig) == 0 || r.Header.Get("Gongji-Key") != "hospital-1" {
 			w.WriteHeader(http.StatusUnauthorized)

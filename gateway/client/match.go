@@ -1,8 +1,8 @@
 package client
 
 // This file checks that a response belongs to its request. A faulty proxy can hand a client the response to somebody
-// else's request. A gateway returns the Gongji-Call of each request; since older ones do not, the content is compared
-// too.
+// else's request. A gateway returns the Gongji-Call of each request. The IDs and dates are compared too, because a
+// proxy can also mix up the bodies alone.
 
 import (
 	"cmp"
@@ -22,6 +22,11 @@ var errForeign = bilingual.Parenthesized.Errorf(
 	"%w: the response belongs to another request; check the proxies between the client and the gateway",
 	"响应不属于本次请求，请检查途经的代理", ErrAnswer)
 
+// errNoEcho: nothing shows that a successful response belongs to the request. It counts as lost too.
+var errNoEcho = bilingual.Parenthesized.Errorf(
+	"%w: the response lacks the header Gongji-Call; check that the proxies pass it on in both directions",
+	"响应缺少 Gongji-Call 头，请确认途经的代理双向转发该头", ErrAnswer)
+
 // subject has the members by which a request or a response says what it is about.
 type subject struct {
 	PaymentID string `json:"payment_id"`
@@ -30,12 +35,7 @@ type subject struct {
 	RequestID string `json:"request_id"`
 	VisitID   string `json:"visit_id"`
 	BillID    string `json:"bill_id"`
-	Amount    string `json:"amount"`
 	Created   string `json:"created"` // of a request: the day
-
-	Person      MaskedPerson `json:"person"`
-	Payer       MaskedPerson `json:"payer"`
-	Beneficiary MaskedPerson `json:"beneficiary"`
 }
 
 // noID stands for an id that the response must not have.
@@ -45,17 +45,14 @@ const noID = "/"
 func subjectOf(method string, target *url.URL, body []byte) subject {
 	var sent subject
 	_ = json.Unmarshal(body, &sent) // what is missing or has another type is not compared
-	want := subject{
-		VisitID: sent.VisitID, BillID: sent.BillID, Created: target.Query().Get("day"),
-		Person: sent.Person, Payer: sent.Payer, Beneficiary: sent.Beneficiary,
-	}
+	want := subject{VisitID: sent.VisitID, BillID: sent.BillID, Created: target.Query().Get("day")}
 	segments := append(strings.Split(strings.TrimPrefix(target.Path, "/v1/"), "/"), "", "", "")
 	kind, id, part := segments[0], segments[1], segments[2]
 	if kind == "payments" && (id == "settle" || id == "reverse") {
 		id = ""
 	}
 	if method == http.MethodPost && (id == "" || part == "refunds" || part == "top-ups") {
-		want.RequestID, want.Amount = sent.RequestID, sent.Amount
+		want.RequestID = sent.RequestID
 	}
 	if id == "search" {
 		id = ""
@@ -73,27 +70,16 @@ func subjectOf(method string, target *url.URL, body []byte) subject {
 	return want
 }
 
-// contradicts reports whether got is about something else. echoed says that the response has returned Gongji-Call.
-func (s *subject) contradicts(got *subject, echoed bool) bool {
+// contradicts reports whether got is about something else.
+func (s *subject) contradicts(got *subject) bool {
 	differ := func(a, b string) bool { return a != "" && b != "" && a != b }
-	if differ(s.PaymentID, got.PaymentID) || differ(s.RefundID, got.RefundID) || differ(s.GrantID, got.GrantID) ||
+	return differ(s.PaymentID, got.PaymentID) || differ(s.RefundID, got.RefundID) || differ(s.GrantID, got.GrantID) ||
 		differ(s.RequestID, got.RequestID) || differ(s.VisitID, got.VisitID) || differ(s.BillID, got.BillID) ||
-		got.Created != "" && !strings.HasPrefix(got.Created, strings.TrimSpace(s.Created)) {
-		return true
-	}
-	// These are weaker signs, and a later gateway may show a person under a new identity number.
-	return !echoed && (got.RequestID == "" && differ(s.Amount, got.Amount) || isOtherPerson(s.Person, got.Person) ||
-		isOtherPerson(s.Payer, got.Payer) || isOtherPerson(s.Beneficiary, got.Beneficiary))
-}
-
-// isOtherPerson reports whether the visible ends of a masked identity number differ from the number that was sent.
-func isOtherPerson(sent, got MaskedPerson) bool {
-	number, parts := strings.ToUpper(strings.TrimSpace(sent.IDNumber)), strings.Split(got.IDNumber, "*")
-	return number != "" && (!strings.HasPrefix(number, parts[0]) || !strings.HasSuffix(number, parts[len(parts)-1]))
+		got.Created != "" && !strings.HasPrefix(got.Created, strings.TrimSpace(s.Created))
 }
 
 // checkDocument checks that a successful response under /v1 is whole, and is about what was requested.
-func checkDocument(r *http.Request, body, response []byte, echoed bool) error {
+func checkDocument(r *http.Request, body, response []byte) error {
 	var got struct {
 		subject
 
@@ -113,7 +99,7 @@ func checkDocument(r *http.Request, body, response []byte, echoed bool) error {
 	want := subjectOf(r.Method, r.URL, body)
 	items := slices.Concat([]subject{got.subject}, got.Payments, got.Refunds, got.Mandates, got.TopUps, grants)
 	for _, item := range items {
-		if want.contradicts(&item, echoed) {
+		if want.contradicts(&item) {
 			return errForeign
 		}
 	}
@@ -141,10 +127,17 @@ func lacksList(document any) bool {
 	return false
 }
 
-// checkEcho refuses a response that returns the Gongji-Call of another request.
-func checkEcho(r *http.Request, response *http.Response) error {
-	if sent := r.Header.Get(headerCall); cmp.Or(response.Header.Get(headerCall), sent) != sent {
-		return errForeign
+// checkEcho reports whether a response belongs to its request. A gateway returns Gongji-Call with every response under
+// /v1, except for the 401 by which it rejects a connection. Another error response without it is a proxy's, for which
+// checkEcho returns no error.
+func checkEcho(r *http.Request, response *http.Response) (bool, error) {
+	switch echo := response.Header.Get(headerCall); {
+	case echo == r.Header.Get(headerCall), echo == "" && !strings.HasPrefix(r.URL.Path, "/v1/"):
+		return true, nil
+	case echo != "":
+		return false, errForeign
+	case isSuccess(response.StatusCode):
+		return false, errNoEcho
 	}
-	return nil
+	return response.StatusCode == http.StatusUnauthorized, nil
 }

@@ -15,8 +15,8 @@ import (
 	"gongji/gateway/client"
 )
 
-// TestForeignContentIsNotReturned (R-28) has the cases that the three clients share: responses of a gateway that is too
-// old to return Gongji-Call.
+// TestForeignContentIsNotReturned (R-28) has the cases that the three clients share: responses with the right
+// Gongji-Call and another request's body.
 func TestForeignContentIsNotReturned(t *testing.T) {
 	t.Parallel()
 	var cases []struct {
@@ -58,6 +58,24 @@ func TestResponseToAnotherCallCountsAsLost(t *testing.T) {
 	}
 }
 
+// TestOnlyThePlatformAPIMustEcho (R-18): the admin API does not return Gongji-Call.
+func TestOnlyThePlatformAPIMustEcho(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newClientInProcess(t, func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Del("Gongji-Call")
+			answerJSON(`{"status":"held"}`)(w, r)
+		}, "http://node")
+		p, err := c.Cancel(t.Context(), "p-1", "cancel-1")
+		if p.Status != "" || !errors.Is(err, client.ErrUnanswered) || !strings.Contains(err.Error(), "Gongji-Call") {
+			t.Errorf("%v, %v", p, err)
+		}
+		if _, err = c.Do(t.Context(), client.Request{Method: http.MethodGet, Path: "/admin/v1/status"}); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 func TestDocumentWithoutItsListIsNotAnEmptyList(t *testing.T) {
 	t.Parallel()
 	c := newClientInProcess(t, inProcess(answerJSON(`{"refunds":[]}`)), "http://node")
@@ -69,8 +87,7 @@ func TestDocumentWithoutItsListIsNotAnEmptyList(t *testing.T) {
 func TestGoroutinesGetTheirOwnResponses(t *testing.T) {
 	t.Parallel()
 	n := newNode(t, func(w http.ResponseWriter, r *http.Request) {
-		answerJSON(`{"payment_id":"`+path.Base(r.URL.Path)+`"}`,
-			"Gongji-Call", r.Header.Get("Gongji-Call"), "Gongji-Leader", "http://"+r.Host)(w, r)
+		answerJSON(`{"payment_id":"`+path.Base(r.URL.Path)+`"}`, "Gongji-Leader", "http://"+r.Host)(w, r)
 	})
 	c := newClient(t, client.Options{Nodes: []string{newNode(t, dropAnswer).URL, n.URL}})
 	var group sync.WaitGroup

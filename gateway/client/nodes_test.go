@@ -48,7 +48,7 @@ type inProcess http.HandlerFunc
 
 func (serve inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
-	if serve(w, r); r.Context().Err() != nil {
+	if echoing(http.HandlerFunc(serve))(w, r); r.Context().Err() != nil {
 		return nil, r.Context().Err()
 	}
 	return w.Result(), nil

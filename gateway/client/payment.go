@@ -121,7 +121,7 @@ type Payment struct {
 	DecideBy  string    `json:"decide_by,omitempty"` // FormatTime
 	Legs      []Leg     `json:"legs"`
 	Declines  []Decline `json:"declines"`
-	// DeclineReason is set if the status is declined, unless the gateway is older.
+	// DeclineReason is set if the status is declined.
 	DeclineReason *DeclineReason `json:"decline_reason,omitempty"`
 	// CompletableUntil is there on a declined emergency that can be completed before then (R-17); FormatTime.
 	CompletableUntil string `json:"completable_until,omitempty"`
@@ -136,7 +136,7 @@ type Payment struct {
 
 	// Recovered marks a payment that was rebuilt or changed after a restore. Fields of its request may be empty.
 	Recovered bool `json:"recovered,omitempty"`
-	// InsuredYear is the year that a premium is for. It is 0 for other purposes, and with regions of older releases.
+	// InsuredYear is the year that a premium is for. It is 0 for other purposes, and if an earlier release has stored none.
 	InsuredYear int `json:"insured_year,omitempty"`
 }
 
@@ -156,7 +156,7 @@ type PaymentList struct {
 	Payments   []Payment `json:"payments"`
 	NextCursor string    `json:"next_cursor,omitempty"`
 	Totals     *Totals   `json:"totals,omitempty"` // on the first page of a day
-	// DayOver is true if nothing more can be added to the day. It is nil outside a day's list, and from older gateways.
+	// DayOver is true if nothing more can be added to the day. It is nil outside a day's list.
 	DayOver *bool `json:"day_over,omitempty"`
 	// BillUsed is what the payments of all platforms have requested, hold or have confirmed of an institution's bill.
 	BillUsed string `json:"bill_used,omitempty"`
@@ -213,7 +213,7 @@ type RefundList struct {
 	Refunds    []Refund `json:"refunds"`
 	NextCursor string   `json:"next_cursor,omitempty"`
 	Totals     *Totals  `json:"totals,omitempty"` // on the first page of a day
-	// DayOver is true if nothing more can be added to the day. It is nil outside a day's list, and from older gateways.
+	// DayOver is true if nothing more can be added to the day. It is nil outside a day's list.
 	DayOver *bool `json:"day_over,omitempty"`
 }
 

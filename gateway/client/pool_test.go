@@ -17,10 +17,11 @@ import (
 // slowNode counts its requests, and responds to each after 31 s.
 type slowNode struct{ requests atomic.Int64 }
 
-func (n *slowNode) RoundTrip(*http.Request) (*http.Response, error) {
+func (n *slowNode) RoundTrip(r *http.Request) (*http.Response, error) {
 	n.requests.Add(1)
 	time.Sleep(31 * time.Second)
-	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader("{}"))}, nil
+	echo := http.Header{"Gongji-Call": r.Header.Values("Gongji-Call")}
+	return &http.Response{StatusCode: http.StatusOK, Header: echo, Body: io.NopCloser(strings.NewReader("{}"))}, nil
 }
 
 // TestNewPaymentsLeaveConnectionsFree, and a request that gets none in time is never sent.

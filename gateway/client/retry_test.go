@@ -16,7 +16,7 @@ func TestRefusalAfterLostAnswer(t *testing.T) {
 	t.Parallel()
 	for status, unknown := range map[int]bool{401: true, 403: true, 422: false} {
 		var tries atomic.Int32
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		server := httptest.NewServer(echoing(func(w http.ResponseWriter, _ *http.Request) {
 			if tries.Add(1) == 1 {
 				panic(http.ErrAbortHandler)
 			}

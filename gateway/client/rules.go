@@ -1,6 +1,6 @@
 package client
 
-// Rules are the public part of a region's rules in force. An older gateway sends no field after Hotline.
+// Rules are the public part of a region's rules in force.
 type Rules struct {
 	AnnualShare            string            `json:"annual_share"` // "0.60"
 	RetainedFloor          string            `json:"retained_floor"`

@@ -91,9 +91,6 @@ const (
 // Settle keeps no state, so any process and any key of the platform can continue a bill. To give up, use Reverse.
 func (c *Client) Settle(ctx context.Context, bill PaymentRequest) Settlement {
 	s := c.endBill(ctx, settlePath+c.settleQuery, bill)
-	if isUnknownCall(s) {
-		return c.settleAtOlderRegion(ctx, bill)
-	}
 	switch {
 	case s.Result == ResultPaid:
 		s.State = Paid
@@ -106,14 +103,9 @@ func (c *Client) Settle(ctx context.Context, bill PaymentRequest) Settlement {
 // Reverse undoes whatever a stored request has done or could still do. Use it to give up a pending bill, and to cancel
 // a paid one. Store that decision first, and call Reverse until the result is Final. The patient need not wait for it.
 //
-// State is always Pending, so read Final and Result. A region that does not offer the call yet leaves the result
-// pending with the reason "not_supported".
+// State is always Pending, so read Final and Result.
 func (c *Client) Reverse(ctx context.Context, bill PaymentRequest) Settlement {
-	s := c.endBill(ctx, reversePath, bill)
-	if isUnknownCall(s) {
-		s.Reason = "not_supported"
-	}
-	return s
+	return c.endBill(ctx, reversePath, bill)
 }
 
 func (c *Client) endBill(ctx context.Context, path string, bill PaymentRequest) Settlement {
@@ -122,7 +114,7 @@ func (c *Client) endBill(ctx context.Context, path string, bill PaymentRequest) 
 		err = errForeign
 	}
 	if err != nil {
-		return Settlement{}.pendingAfter(err)
+		return pendingAfter(err)
 	}
 	s := Settlement{
 		State: Pending, CashDue: r.CashDue, Reason: r.Reason, Payment: r.Payment, Final: r.Final, Result: r.Result,
@@ -146,31 +138,17 @@ func newRejection(r *BillResult) error {
 	return &ProblemError{Problem: p}
 }
 
-// isUnknownCall reports whether the region, or one of its nodes, is older than the call.
-func isUnknownCall(s Settlement) bool {
-	return !s.Final && slices.Contains([]string{"not_found", "not_supported"}, s.Reason)
+// isUnpaid reports whether a payment has taken nothing and will take nothing.
+func isUnpaid(p *Payment) bool {
+	return slices.Contains([]string{PaymentDeclined, PaymentReleasing, PaymentReleased, PaymentExpired}, p.Status) &&
+		p.Captured == "0.00"
 }
 
-func (s Settlement) pending(reason string) Settlement {
-	return Settlement{State: Pending, Result: ResultPending, Reason: reason, Payment: s.Payment}
-}
-
-func (s Settlement) pendingAfter(err error) Settlement {
-	s = s.pending(reasonOf(err))
-	s.Cause = err
+// pendingAfter returns the result of a call that has failed. An error never proves that the bill is unpaid.
+func pendingAfter(err error) Settlement {
+	s := Settlement{State: Pending, Result: ResultPending, Reason: "no_response", Cause: err}
 	if p, ok := errors.AsType[*ProblemError](err); ok {
-		s.Message, s.MessageZH = p.Problem.Detail, p.Problem.DetailZH
+		s.Reason, s.Message, s.MessageZH = p.Problem.Code, p.Problem.Detail, p.Problem.DetailZH
 	}
 	return s
-}
-
-// reasonOf returns the code of a failed call.
-func reasonOf(err error) string {
-	if p, ok := errors.AsType[*ProblemError](err); ok {
-		return p.Problem.Code
-	}
-	if err != nil {
-		return "no_response"
-	}
-	return ""
 }

@@ -37,13 +37,11 @@ func TestSettle(t *testing.T) {
 	readBillCases(t).run(t, false)
 }
 
-// TestSettleSkipsCaptureWait expects the same results from calls that do not wait. Confirm has to send wait=0, because
-// its default is 5 s.
+// TestSettleSkipsCaptureWait expects the same results from calls that do not wait.
 func TestSettleSkipsCaptureWait(t *testing.T) {
 	t.Parallel()
 	table := readBillCases(t)
 	table.Calls["settle"] = "POST /v1/payments/settle auto"
-	table.Calls["confirm"] = "POST /v1/payments/p-1/confirm?wait=0"
 	table.run(t, true)
 }
 
@@ -124,11 +122,15 @@ func describeSettlement(s *client.Settlement) string {
 }
 
 type scriptedResponse struct {
+	NoEcho bool            `json:"no_echo"`
 	Status int             `json:"status"`
 	Body   json.RawMessage `json:"body"`
 }
 
 func (r scriptedResponse) write(w http.ResponseWriter, _ *http.Request) {
+	if r.NoEcho {
+		w.Header().Del("Gongji-Call")
+	}
 	w.Header().Set("Retry-After", "3600")
 	w.WriteHeader(r.Status)
 	_, _ = w.Write(r.Body)

@@ -33,7 +33,7 @@ func TestSignsAnew(t *testing.T) {
 			t.Parallel()
 			nonces := map[string]bool{}
 			calls := 0
-			node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			node := httptest.NewServer(echoing(func(w http.ResponseWriter, r *http.Request) {
 				calls++ // one caller, one request at a time
 				nonces[r.Header.Get("Gongji-Nonce")] = true
 				if calls <= c.refuse {
@@ -60,7 +60,7 @@ func TestSignsAnew(t *testing.T) {
 func TestClockThatIsOff(t *testing.T) {
 	t.Parallel()
 	for _, off := range []time.Duration{-time.Hour, time.Hour} {
-		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		node := httptest.NewServer(echoing(func(w http.ResponseWriter, r *http.Request) {
 			at, err := time.Parse(time.RFC3339, r.Header.Get("Gongji-Time"))
 			if err != nil || time.Since(at).Abs() > 5*time.Minute {
 				refusesStale(w)

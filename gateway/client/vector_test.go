@@ -54,7 +54,7 @@ func TestVector(t *testing.T) {
 	}
 	verify(v["text"], v["signature"])
 
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	node := httptest.NewServer(echoing(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		own := strings.NewReplacer(
 			v["time"], r.Header.Get("Gongji-Time"), v["nonce"], r.Header.Get("Gongji-Nonce"), v["body_sm3"], digest(body))

@@ -44,6 +44,7 @@ REFUND = """{"refund_id": "r-1", "payment_id": "p-1", "status": "done", "amount"
 DONE, LOST, STALLED = answer(201, REFUND), b"", b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n{"
 BUSY = problem(429, "rate_limited", header="Retry-After: 3600")
 STALE = problem(401, "stale_request", header="Date: Tue, 01 Jan 2002 00:00:00 GMT")
+NO_ECHO = "Without-Gongji-Call: 1"  # A node adds Gongji-Call to every response that does not mention it.
 
 
 class Node(ThreadingHTTPServer):
@@ -63,7 +64,9 @@ class Handler(BaseHTTPRequestHandler):
         self.server.seen.append((self.headers, self.rfile.read(int(self.headers.get("Content-Length", 0)))))
         if not self.server.script:
             return self.respond_with_port()
-        self.wfile.write(step := self.server.script.pop(0))
+        step = self.server.script.pop(0)
+        echo = b"" if b"Gongji-Call" in step else f"Gongji-Call: {self.headers['Gongji-Call']}\r\n".encode()
+        self.wfile.write(step.replace(b"\r\n", b"\r\n" + echo, 1))
         if step is STALLED:
             self.rfile.read()
 
@@ -210,9 +213,9 @@ def test_waits_as_retry_after_says(start: Start, monkeypatch: pytest.MonkeyPatch
 @pytest.mark.parametrize("case", json.loads((Path(__file__).parents[2] / "testdata/responses.json").read_bytes()))
 def test_foreign_content_is_recognized(case: dict[str, Any]) -> None:
     body, own, foreign = (json.dumps(case[name]).encode() for name in ("body", "own", "foreign"))
-    check_response(case["method"], case["path"], body, own, echoed=False)
+    check_response(case["method"], case["path"], body, own)
     with pytest.raises(ForeignResponseError):
-        check_response(case["method"], case["path"], body, foreign, echoed=False)
+        check_response(case["method"], case["path"], body, foreign)
 
 
 def test_threads_get_their_own_responses(start: Start) -> None:
@@ -249,7 +252,7 @@ def test_no_part_of_a_bill_passes_as_whole() -> None:
     whole = BILL.encode()
     for part in [*(whole[:n] for n in range(len(whole))), BILL.replace(PAID, "").encode(), whole + PAID.encode()]:
         with pytest.raises(ValueError, match="truncated"):
-            check_response("GET", "/v1/daily-bills/2026-11-20", b"", part, echoed=True)
+            check_response("GET", "/v1/daily-bills/2026-11-20", b"", part)
 
 
 def test_a_bill_is_fetched_until_it_is_whole(start: Start) -> None:

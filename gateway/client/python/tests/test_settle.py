@@ -7,22 +7,22 @@ from typing import Any
 
 import msgspec
 import pytest
-from test_client import Start, answer, start
+from test_client import NO_ECHO, Start, answer, start
 
-from gongji_client import Client, RefusedError, Settlement, UnknownOutcomeError, settlement
+from gongji_client import Client, RefusedError, Settlement, UnknownOutcomeError
 from gongji_client.model import PaymentRequest
 
 __all__ = ["start"]
 
 TABLE = json.loads((Path(__file__).parents[2] / "testdata/settle.json").read_bytes())
 REQUEST_ID = TABLE["request"]["request_id"]
-# Confirm has to send wait=0, because its default is 5 s.
-CALLS_WITHOUT_WAIT = {"settle": "POST /v1/payments/settle auto", "confirm": "POST /v1/payments/p-1/confirm?wait=0"}
+CALLS_WITHOUT_WAIT = {"settle": "POST /v1/payments/settle auto"}
 
 
 def respond(name: str) -> bytes:
     response = TABLE["responses"][name]
-    return answer(response["status"], json.dumps(response["body"]), "Retry-After: 3600")
+    headers = ["Retry-After: 3600", *([NO_ECHO] if response.get("no_echo") else [])]
+    return answer(response["status"], json.dumps(response["body"]), "\r\n".join(headers))
 
 
 def describe(s: Settlement) -> str:
@@ -63,8 +63,8 @@ def test_shared_case(start: Start, case: dict[str, Any], options: dict[str, Any]
 
 def test_a_released_program_keeps_working(start: Start) -> None:
     with Client([start(respond("is_paid")).url], None) as client:
-        s = settlement.settle(client, msgspec.convert(TABLE["request"], PaymentRequest), REQUEST_ID)
-    assert s == settlement.Settlement("paid", Decimal("40.00"), None, s.payment, None)
+        s = client.settle(msgspec.convert(TABLE["request"], PaymentRequest), request_id=REQUEST_ID)
+    assert s == Settlement("paid", Decimal("40.00"), None, s.payment, None)
     assert Settlement.__match_args__ == ("state", "cash_due", "reason", "payment", "cause")
 
 

@@ -1,4 +1,4 @@
-"""Checks that a response is whole and belongs to its request, also where a gateway is too old to return Gongji-Call."""
+"""Checks that a response is whole and belongs to its request."""
 
 import csv
 import io
@@ -14,15 +14,18 @@ _LISTS = ("payments", "refunds", "mandates", "grants", "top_ups")
 class ForeignResponseError(ValueError):
     """The response belongs to another request. It counts as lost, and none of it is shown to the caller."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, lacks_echo: bool = False) -> None:
         super().__init__(
-            "The response belongs to another request: check the proxies in between. "
+            "The response lacks the header Gongji-Call: check that the proxies pass it on in both directions. "
+            "响应缺少 Gongji-Call 头，请确认途经的代理双向转发该头。"
+            if lacks_echo
+            else "The response belongs to another request: check the proxies in between. "
             "响应不属于本次请求，请检查途经的代理。"
         )
 
 
-def check_response(method: str, path: str, body: bytes, response: bytes, echoed: bool) -> None:
-    """Raise ValueError unless a successful response fits its request. `echoed`: it has returned Gongji-Call."""
+def check_response(method: str, path: str, body: bytes, response: bytes) -> None:
+    """Raise ValueError unless a successful response fits its request."""
     url = urlsplit(path)
     kind, named, part, refund_id, *_ = [*url.path.split("/")[2:], "", "", ""]
     if kind == "daily-bills":
@@ -31,8 +34,7 @@ def check_response(method: str, path: str, body: bytes, response: bytes, echoed:
     want = {name: sent.get(name) for name in ("visit_id", "bill_id")}
     if kind == "payments" and named in ("settle", "reverse"):
         named = ""
-    creates = method == "POST" and (not named or part in ("refunds", "top-ups"))
-    if creates:
+    if method == "POST" and (not named or part in ("refunds", "top-ups")):
         want["request_id"] = sent.get("request_id")
     named = "" if named == "search" else named
     if kind == "grants":
@@ -48,23 +50,7 @@ def check_response(method: str, path: str, body: bytes, response: bytes, echoed:
             raise ForeignResponseError
         if not str(item.get("created") or day).startswith(day):
             raise ForeignResponseError
-        # These are weaker signs, and a later gateway may show a person under a new identity number.
-        if not echoed and (_has_other_person(sent, item) or (creates and _has_other_amount(sent, item))):
-            raise ForeignResponseError
     return None
-
-
-def _has_other_amount(sent: dict[str, Any], got: dict[str, Any]) -> bool:
-    return "request_id" not in got and "amount" in sent and got.get("amount", sent["amount"]) != sent["amount"]
-
-
-def _has_other_person(sent: dict[str, Any], got: dict[str, Any]) -> bool:
-    for name in ("person", "payer", "beneficiary"):
-        if name in sent and isinstance(got.get(name), dict):
-            number, parts = sent[name]["id_number"].strip().upper(), str(got[name].get("id_number", "")).split("*")
-            if not number.startswith(parts[0]) or not number.endswith(parts[-1]):
-                return True
-    return False
 
 
 def _check_bill(day: str, file: bytes) -> None:

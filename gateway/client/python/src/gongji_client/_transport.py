@@ -105,6 +105,9 @@ class Transport:
                 if 300 <= answer.status < 400:
                     redirected.add(node)
                     raise ValueError("Redirects are not followed: check the nodes. 不跟随重定向，请检查节点地址。")
+                # A gateway omits the header only from the 401 by which it rejects a connection.
+                if "Gongji-Call" not in answer.headers and answer.status != 401:
+                    raise ValueError(f"status {answer.status} is a proxy's, because the response lacks Gongji-Call")
                 problem = msgspec.json.decode(body, type=Problem)
             except (HTTPError, OSError, ValueError) as error:
                 cause = error
@@ -144,7 +147,9 @@ class Transport:
             if answer.headers.get("Gongji-Call", call) != call:
                 raise ForeignResponseError
             if 200 <= answer.status < 300:
-                check_response(request.method, request.path, request.body, body, "Gongji-Call" in answer.headers)
+                if "Gongji-Call" not in answer.headers:
+                    raise ForeignResponseError(lacks_echo=True)
+                check_response(request.method, request.path, request.body, body)
         except (HTTPError, OSError, ValueError) as error:
             self._avoided_until[node] = time.monotonic() + _AVOID_FOR
             if isinstance(error, ForeignResponseError):

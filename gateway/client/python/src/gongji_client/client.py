@@ -15,9 +15,10 @@ from msgspec.structs import asdict
 
 from . import model as m
 from ._encoding import _id, _plain, _query
+from ._places import SETTLE_PATH
 from ._transport import Request, Transport, read_date
 from .certificate import CertificateFiles, load_context, read_validity, store_certificate
-from .settlement import Settlement, reverse, settle
+from .settlement import Settlement, _add_state, _end_bill
 from .signing import Signer
 
 T = TypeVar("T")
@@ -59,7 +60,8 @@ class Client:
         if tls and certificate:
             raise ValueError("pass either tls or certificate")
         self._transport = Transport(nodes, signer, tls, attempt, patience)
-        self._settle_wait = 0 if skip_capture_wait else 5  # The result is final even if the capture takes longer.
+        # The result is final even if the capture takes longer.
+        self._settle_path = SETTLE_PATH if skip_capture_wait else SETTLE_PATH + "?wait=5"
         self._files, self._chain, self._renew_at = certificate, b"", float("inf")
         if certificate:
             self._load_certificate(certificate)
@@ -258,15 +260,18 @@ class Client:
         Store the request with its ID first, and call this with exactly those until the result is `final`. Then collect
         `cash_due`. Any process and any key can continue a bill. If this raises, as a signer can, the bill is pending.
         """
-        return settle(self, request, request_id)
+        return _add_state(self._send_bill(self._settle_path, request, request_id))
 
     def reverse(self, request: m.PaymentRequest, *, request_id: str) -> Settlement:
         """Undo whatever a stored request has done or could still do: give up a pending bill, or cancel a paid one.
 
         Store that decision first, and call this until the result is `final`. Read `result`, because `state` is always
-        "pending". A region that does not offer the call yet leaves it pending with the reason "not_supported".
+        "pending".
         """
-        return reverse(self, request, request_id)
+        return self._send_bill("/v1/payments/reverse", request, request_id)
+
+    def _send_bill(self, path: str, request: m.PaymentRequest, request_id: str) -> Settlement:
+        return _end_bill(lambda: self._ask(m.BillResult, "POST", path, request_id=request_id, **asdict(request)))
 
     def create_payment(self, request: m.PaymentRequest, *, request_id: str) -> m.Payment:
         """Hold the payers' money. A declined payment is an answer, not an exception."""

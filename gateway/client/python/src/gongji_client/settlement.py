@@ -1,47 +1,64 @@
 """The cashier's two calls. Settle gives a bill a final result, and reverse undoes a request whatever its outcome."""
 
-from dataclasses import replace
-from typing import TYPE_CHECKING
+from collections.abc import Callable
+from dataclasses import KW_ONLY, dataclass, field, replace
+from decimal import Decimal
+from typing import Literal
 
-from msgspec.structs import asdict
+from .errors import GatewayError, RefusedError, UnknownOutcomeError
+from .model import BillResult, Payment, Problem
 
-from ._places import SETTLE_PATH
-from ._result import Settlement, pending_after
-from ._settle_older import is_unpaid, settle_at_older_region
-from .errors import GatewayError, RefusedError
-from .model import BillResult, PaymentRequest, Problem
-
-if TYPE_CHECKING:
-    from .client import Client
-
-__all__ = ["Settlement", "reverse", "settle"]
+__all__ = ["Settlement"]
 
 
-def settle(client: "Client", bill: PaymentRequest, request_id: str) -> Settlement:
-    """Implement Client.settle."""
-    query = f"?wait={client._settle_wait}" if client._settle_wait else ""
-    settlement = _end_bill(client, SETTLE_PATH + query, bill, request_id)
-    if _is_unknown_call(settlement):
-        return settle_at_older_region(client, bill, request_id)
+@dataclass(frozen=True)
+class Settlement:
+    """The result of settle or reverse. Until it is `final`, collect nothing, and repeat the call later.
+
+    Only the first five fields count as positional arguments and for equality, because released programs rely on that.
+    """
+
+    state: Literal["paid", "not_paid", "pending"]
+    """The result for programs that know only these values. Every other result is "pending" here, even a final one."""
+    cash_due: Decimal | None = None
+    """The amount to collect. Only a final result of settle has it. It never includes a shortfall."""
+    reason: str | None = None
+    """Why the bill is not paid or pending, such as an error code, a decline code, "in_progress" or "no_response"."""
+    payment: Payment | None = None
+    """The payment, if one is known."""
+    cause: GatewayError | None = None
+    """The call that failed, if any. Its text is a message for the staff."""
+    _: KW_ONLY
+    final: bool = field(default=False, compare=False)
+    """Whether the call need not be repeated."""
+    result: str = field(default="pending", compare=False)
+    """One of "paid", "not_paid", "already_paid", "reversed", "refund_failed" and "pending"."""
+    relatives_paid: Decimal | None = field(default=None, compare=False)
+    """What relatives pay under this request, including a shortfall. Only a final result has it."""
+    others_paid: Decimal | None = field(default=None, compare=False)
+    """What other payments have confirmed for the bill, if the region has stated that."""
+    message: str | None = field(default=None, compare=False)
+    """A text for the patient or the cashier, if the region has sent one."""
+    message_zh: str | None = field(default=None, compare=False)
+    """The same text in Chinese."""
+
+
+def _add_state(settlement: Settlement) -> Settlement:
+    """Set the state of a result of settle."""
     if settlement.result == "paid":
         return replace(settlement, state="paid")
-    was_completed = settlement.payment is not None and not is_unpaid(settlement.payment)  # only an emergency can be
+    was_completed = settlement.payment is not None and not _is_unpaid(settlement.payment)  # only an emergency can be
     if settlement.result == "not_paid" and not was_completed:
         return replace(settlement, state="not_paid")
     return settlement
 
 
-def reverse(client: "Client", bill: PaymentRequest, request_id: str) -> Settlement:
-    """Implement Client.reverse."""
-    settlement = _end_bill(client, "/v1/payments/reverse", bill, request_id)
-    return replace(settlement, reason="not_supported") if _is_unknown_call(settlement) else settlement
-
-
-def _end_bill(client: "Client", path: str, bill: PaymentRequest, request_id: str) -> Settlement:
+def _end_bill(call: Callable[[], BillResult]) -> Settlement:
+    """Make one of the two calls. An error never proves that the bill is unpaid."""
     try:
-        response = client._ask(BillResult, "POST", path, request_id=request_id, **asdict(bill))
+        response = call()
     except GatewayError as error:
-        return pending_after(error, None)
+        return _pending_after(error)
     is_rejected = response.result == "already_paid" or (response.result == "not_paid" and response.payment is None)
     return Settlement(
         "pending",
@@ -77,6 +94,13 @@ def _new_rejection(response: BillResult) -> RefusedError:
     return RefusedError(problem)
 
 
-def _is_unknown_call(settlement: Settlement) -> bool:
-    """Say whether the region, or one of its nodes, is older than the call."""
-    return not settlement.final and settlement.reason in ("not_found", "not_supported")
+def _pending_after(error: GatewayError) -> Settlement:
+    problem = error.problem if isinstance(error, RefusedError | UnknownOutcomeError) else None
+    if problem is None:
+        return Settlement("pending", None, "no_response", None, error)
+    return Settlement("pending", None, problem.code, None, error, message=problem.detail, message_zh=problem.detail_zh)
+
+
+def _is_unpaid(payment: Payment) -> bool:
+    """Say whether a payment has taken nothing and will take nothing."""
+    return payment.status in ("declined", "releasing", "released", "expired") and payment.captured == 0

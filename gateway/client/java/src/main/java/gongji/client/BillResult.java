@@ -3,6 +3,7 @@ package gongji.client;
 import gongji.client.Model.Nullable;
 import gongji.client.Model.Payment;
 import java.math.BigDecimal;
+import java.util.Set;
 
 /**
  * The result of {@link Client#settleBill} or {@link Client#reverse}.
@@ -25,12 +26,17 @@ public record BillResult(
     @Nullable Payment payment, @Nullable GatewayException cause) {
   Settlement toSettlement() {
     Settlement.State state = Settlement.State.PENDING;
-    boolean wasCompleted = payment != null && !OlderCashier.isUnpaid(payment); // Only an emergency can be.
+    boolean wasCompleted = payment != null && !isUnpaid(payment); // Only an emergency can be.
     if ("paid".equals(result)) {
       state = Settlement.State.PAID;
     } else if ("not_paid".equals(result) && !wasCompleted) {
       state = Settlement.State.NOT_PAID;
     }
     return new Settlement(state, cashDue, reason, payment, cause);
+  }
+
+  /** Says whether a payment has taken nothing and will take nothing. */
+  private static boolean isUnpaid(Payment p) {
+    return Set.of("declined", "releasing", "released", "expired").contains(p.status()) && p.captured().signum() == 0;
   }
 }

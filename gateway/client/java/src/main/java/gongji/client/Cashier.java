@@ -22,13 +22,11 @@ record Cashier(Client client, String requestId, PaymentRequest bill) {
 
   BillResult settle() {
     String query = client.settleWaitSeconds > 0 ? "?wait=" + client.settleWaitSeconds : "";
-    BillResult result = endBill(SETTLE_PATH + query);
-    return isUnknownCall(result) ? new OlderCashier(client, requestId, bill).settle() : result;
+    return endBill(SETTLE_PATH + query);
   }
 
   BillResult reverse() {
-    BillResult result = endBill("/v1/payments/reverse");
-    return isUnknownCall(result) ? pending("not_supported", null, result.cause()) : result;
+    return endBill("/v1/payments/reverse");
   }
 
   private BillResult endBill(String path) {
@@ -36,7 +34,7 @@ record Cashier(Client client, String requestId, PaymentRequest bill) {
     try {
       r = client.ask(Response.class, new Call("POST", path).under(requestId).withAll(bill));
     } catch (GatewayException e) {
-      return pending(reasonOf(e), null, e);
+      return pendingAfter(e);
     }
     boolean isRejected = "already_paid".equals(r.result()) || "not_paid".equals(r.result()) && r.payment() == null;
     return new BillResult(r.isFinal(), r.result(), r.cashDue(), r.relativesPaid(), r.othersPaid(), r.reason(),
@@ -51,23 +49,14 @@ record Cashier(Client client, String requestId, PaymentRequest bill) {
         isBillPaid ? r.othersPaid() : null, null));
   }
 
-  /** Says whether the region, or one of its nodes, is older than the call. */
-  private static boolean isUnknownCall(BillResult result) {
-    return !result.isFinal() && ("not_found".equals(result.reason()) || "not_supported".equals(result.reason()));
-  }
-
-  static BillResult pending(String reason, @Nullable Payment payment, @Nullable GatewayException cause) {
+  /** Returns the result of a call that has failed. An error never proves that the bill is unpaid. */
+  private static BillResult pendingAfter(GatewayException cause) {
     Optional<Problem> problem = problemOf(cause);
-    return new BillResult(false, "pending", null, null, null, reason, problem.map(Problem::detail).orElse(null),
-        problem.map(Problem::detailZh).orElse(null), payment, cause);
+    return new BillResult(false, "pending", null, null, null, problem.map(Problem::code).orElse("no_response"),
+        problem.map(Problem::detail).orElse(null), problem.map(Problem::detailZh).orElse(null), null, cause);
   }
 
-  /** Returns the code of a failed call. */
-  static String reasonOf(GatewayException e) {
-    return problemOf(e).map(Problem::code).orElse("no_response");
-  }
-
-  static Optional<Problem> problemOf(@Nullable GatewayException e) {
+  private static Optional<Problem> problemOf(GatewayException e) {
     if (e instanceof GatewayException.UnknownOutcome unknown) {
       return unknown.problem();
     }

@@ -281,17 +281,9 @@ public final class Client {
   /**
    * Undoes whatever a stored request has done or could still do. Use it to give up a pending bill, and to cancel a paid
    * one. Store that decision first, and call this until the result is final.
-   *
-   * <p>A region that does not offer the call yet leaves the result pending with the reason "not_supported".
    */
   public BillResult reverse(String requestId, PaymentRequest request) {
     return new Cashier(this, requestId, request).reverse();
-  }
-
-  Payment createPaymentWithoutConfirm(String requestId, PaymentRequest request) {
-    Call call = new Call("POST", "/v1/payments").under(requestId).withAll(request);
-    call.fields.remove("confirm");
-    return ask(Payment.class, call);
   }
 
   /** Holds the payers' money. A declined payment is an answer, not an exception. */

@@ -8,10 +8,9 @@ import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 
-/** Checks that a response is whole and belongs to its request, also where a gateway does not return Gongji-Call. */
+/** Checks that a response is whole and belongs to its request. */
 final class Match {
   private static final String NO_ID = "/"; // stands for an id that the response must not have
 
@@ -22,12 +21,16 @@ final class Match {
     Foreign() {
       super("The response belongs to another request: check the proxies in between. 响应不属于本次请求，请检查途经的代理。");
     }
+
+    Foreign(String message) {
+      super(message);
+    }
   }
 
   private Match() {}
 
-  /** Throws unless a successful response fits its request. Echoed says that it has returned Gongji-Call. */
-  static void check(Call call, byte[] response, boolean echoed) throws IOException {
+  /** Throws unless a successful response fits its request. */
+  static void check(Call call, byte[] response) throws IOException {
     String[] path = (call.path.replaceFirst("\\?.*", "") + "///").split("/", -1); // "", v1, kind, id, part, id
     if (path[2].equals("daily-bills")) {
       checkBill(path[3], response);
@@ -50,9 +53,7 @@ final class Match {
     for (JsonNode item : items) {
       boolean other = want.entrySet().stream().anyMatch(id -> differ(id.getValue(), text(item, id.getKey())))
           || item.hasNonNull("created") && !text(item, "created").startsWith(text(sent, "day"));
-      // These are weaker signs, and a later gateway may show a person under a new identity number.
-      boolean otherAmount = creates && !item.has("request_id") && differ(text(sent, "amount"), text(item, "amount"));
-      if (other || !echoed && (otherAmount || hasOtherPerson(sent, item))) {
+      if (other) {
         throw new Foreign();
       }
     }
@@ -67,17 +68,6 @@ final class Match {
       case "quotes" -> Map.of("payment_id", NO_ID);
       default -> Map.<String, String>of();
     });
-  }
-
-  private static boolean hasOtherPerson(JsonNode sent, JsonNode got) {
-    for (String name : List.of("person", "payer", "beneficiary")) {
-      String number = text(sent.path(name), "id_number").strip().toUpperCase(Locale.ROOT);
-      String[] parts = text(got.path(name), "id_number").split("\\*", -1);
-      if (!number.isEmpty() && !(number.startsWith(parts[0]) && number.endsWith(parts[parts.length - 1]))) {
-        return true;
-      }
-    }
-    return false;
   }
 
   private static String text(JsonNode object, String name) {

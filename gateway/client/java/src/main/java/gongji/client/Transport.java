@@ -128,6 +128,10 @@ final class Transport {
           redirected.add(node);
           throw new IOException("Redirects are not followed: check the node addresses. 不跟随重定向，请检查节点地址。");
         }
+        // A gateway omits the header only from the 401 by which it rejects a connection.
+        if (answer.headers().firstValue(CALL).isEmpty() && answer.status() != 401) {
+          throw new IOException("status " + answer.status() + " is a proxy's, because the response lacks " + CALL);
+        }
         problem = Json.read(answer.body(), Problem.class);
         if (problem.code().equals("stale_request") && !renewed) {
           renewed = true; // signed before the new leader's term, or by a clock that is wrong
@@ -195,7 +199,11 @@ final class Transport {
         throw new Match.Foreign();
       }
       if (answer.status() / 100 == 2) {
-        Match.check(call, answer.body(), echo.isPresent());
+        if (echo.isEmpty()) {
+          throw new Match.Foreign("The response lacks the header Gongji-Call: check that the proxies pass it on in "
+              + "both directions. 响应缺少 Gongji-Call 头，请确认途经的代理双向转发该头。");
+        }
+        Match.check(call, answer.body());
       }
       noteExpiry(answer.headers());
       // Only a node that the caller has named: persons go to no address that an answer chooses.

@@ -51,6 +51,8 @@ class ClientTest {
       {"refund_id": "r-1", "payment_id": "p-1", "status": "done", "amount": "0.10", "reason": "",
        "created": "2026-11-20T10:20:00.000+08:00", "legs": [], "of_a_later_version": 1}""";
   static final String DONE = answer(201, REFUND, "");
+  // A node adds Gongji-Call to every response that does not mention it.
+  static final String NO_ECHO = "Without-Gongji-Call: 1\r\n";
   static final String LOST = "";
   static final String STALLED = "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n{";
   static final String BUSY = problem(429, "rate_limited", "none", "Retry-After: 3600\r\n");
@@ -89,8 +91,10 @@ class ClientTest {
     new Thread(() -> {
       for (String step : script) {
         try (var socket = listener.accept()) {
-          seen.add(readRequest(node, socket.getInputStream()));
-          socket.getOutputStream().write(step.getBytes(UTF_8));
+          Seen request = readRequest(node, socket.getInputStream());
+          seen.add(request);
+          String echo = step.contains("Gongji-Call") ? "" : "\r\nGongji-Call: " + request.headers.get("Gongji-Call");
+          socket.getOutputStream().write(step.replaceFirst("\r\n", echo + "\r\n").getBytes(UTF_8));
           if (step.equals(STALLED)) {
             socket.getInputStream().readAllBytes();
           }
@@ -255,7 +259,8 @@ class ClientTest {
 
   static String respond(JsonNode table, String name) {
     JsonNode response = table.get("responses").get(name);
-    return answer(response.get("status").asInt(), response.get("body").toString(), "Retry-After: 3600\r\n");
+    String headers = "Retry-After: 3600\r\n" + (response.has("no_echo") ? NO_ECHO : "");
+    return answer(response.get("status").asInt(), response.get("body").toString(), headers);
   }
 
   static String describe(BillResult r) {
@@ -275,9 +280,7 @@ class ClientTest {
   @Test
   void settleSkipsTheCaptureWait() throws IOException {
     JsonNode table = readBillCases();
-    // Confirm has to send wait=0, because its default is 5 s.
-    table.withObject("/calls").put("settle", "POST /v1/payments/settle auto")
-        .put("confirm", "POST /v1/payments/p-1/confirm?wait=0");
+    table.withObject("/calls").put("settle", "POST /v1/payments/settle auto");
     followBillCases(table, new Client.Options(null).withSkipCaptureWait(true));
   }
 
@@ -331,9 +334,9 @@ class ClientTest {
   void foreignContentIsRecognized() throws IOException {
     for (JsonNode c : Json.MAPPER.readTree(Path.of("../testdata/responses.json").toFile())) {
       var call = new Call(c.get("method").asText(), c.get("path").asText()).withAll(c.get("body"));
-      Match.check(call, c.get("own").toString().getBytes(UTF_8), false);
+      Match.check(call, c.get("own").toString().getBytes(UTF_8));
       byte[] foreign = c.get("foreign").toString().getBytes(UTF_8);
-      assertThrows(Match.Foreign.class, () -> Match.check(call, foreign, false), c::toString);
+      assertThrows(Match.Foreign.class, () -> Match.check(call, foreign), c::toString);
     }
   }
 
@@ -371,7 +374,7 @@ class ClientTest {
     IntStream.range(0, whole.length).forEach(n -> parts.add(Arrays.copyOf(whole, n)));
     for (byte[] part : parts) {
       var call = new Call("GET", "/v1/daily-bills/2026-11-20");
-      var e = assertThrows(IOException.class, () -> Match.check(call, part, true));
+      var e = assertThrows(IOException.class, () -> Match.check(call, part));
       assertTrue(e.getMessage().contains("truncated"));
     }
   }
