@@ -70,7 +70,7 @@ func (b *bed) Leadership() (consensus.Leadership, <-chan struct{}) {
 
 func (b *bed) AskNode(context.Context, string, []byte) ([]byte, error) {
 	if b.other == nil {
-		return []byte("an earlier release"), nil
+		return []byte("not a list"), nil
 	}
 	return b.other.Answer(), nil
 }

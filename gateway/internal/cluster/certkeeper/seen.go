@@ -19,7 +19,7 @@ import (
 	"gongji/gateway/trust"
 )
 
-// Question asks another node for its list. Earlier releases respond with something else.
+// Question asks another node for its list.
 const Question = `{"ask":"platform_certificates"}`
 
 const (
@@ -250,7 +250,7 @@ func (k *Keeper) Answer() []byte {
 	return text
 }
 
-// askMembers skips a member that is unavailable or older. The status reports those.
+// askMembers skips a member that is unavailable. The status reports those.
 func (k *Keeper) askMembers(ctx context.Context) {
 	if lead, _ := k.Log.Leadership(); !k.ChecksPlatforms || lead.LeaderID == "" {
 		return

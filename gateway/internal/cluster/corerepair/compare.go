@@ -70,10 +70,6 @@ func (r *Repairer) check(ctx context.Context, since time.Time) error {
 			"Only an external core system with native holds can be repaired, and not "+
 				"one with take_at: capture. See \"Accept a core system that has lost data\" in the recovery guide.",
 			"只有支持原生冻结的外部核心系统才能修复，take_at: capture 不在此列。请参阅恢复指南的“接受丢失了数据的核心系统”。")
-	case in.Format < ledger.FormatBills:
-		return code.RefuseWith(code.WrongState, "",
-			"A repair needs the current effects version. Upgrade all nodes first.",
-			"修复需要当前的效果版本，请先升级全部节点。")
 	case in.History.InRecovery():
 		return code.RefuseWith(code.RegionRecovering, "",
 			"The gateway's own records are incomplete. Finish its recovery first.",

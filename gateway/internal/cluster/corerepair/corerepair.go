@@ -44,8 +44,8 @@ type Repairer struct {
 
 // IsPossible reports whether a region can repair its core system. If that system has no native holds, the money of a
 // hold has never left the account, and the contract cannot show which debits are missing.
-func IsPossible(core adapters.Core, in ledger.InForce) bool {
-	return core != nil && core.Capabilities().NativeHolds && in.Format >= ledger.FormatBills
+func IsPossible(core adapters.Core, _ ledger.InForce) bool {
+	return core != nil && core.Capabilities().NativeHolds
 }
 
 // read reads this node's own state.

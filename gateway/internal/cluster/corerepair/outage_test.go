@@ -171,13 +171,15 @@ func TestLateReleaseKeepsTheStop(t *testing.T) {
 	})
 }
 
-// Format 15. The address leads to a system without any of the region's holds, which gets one release.
+// The holds are from format 15. The address leads to a system without any of the region's holds, which gets one release.
 func TestReleaseProvesNoSystem(t *testing.T) {
 	withRealCore(t, adaptertest.SimOptions{NoRecovery: true}, ledger.FormatBills-1, 1, func(w *world, _ *realCore) {
 		other, _ := w.backUp()
 		w.pay(0, 400_00)
 		w.hold(0, 100_00)
 		last := w.hold(0, 2_00)
+		_, err := w.home.Put(w.t.Context(), &ledger.Upgrade{Format: ledger.FormatNewest})
+		w.must(err)
 		passTime(21 * time.Second)
 		w.core.Restore(other)
 		w.cancel(last)

@@ -119,7 +119,7 @@ func (p *period) addHold(v ledger.View, id string) error {
 	return err
 }
 
-// addWallet includes every wallet if the period begins before FormatBills, when no cover had a time.
+// addWallet includes every wallet if the period begins before data format 16, when no cover had a time.
 func (p *period) addWallet(v ledger.View, id string) error {
 	c, err := v.Cover(id)
 	g, unread := v.Grant(id)

@@ -37,7 +37,7 @@ func (c *coreReading) findAccounts(ctx context.Context, balances map[string][]le
 			}
 		}
 	}
-	if len(wanted) == 0 || c.Ledger.InForce().Format < ledger.FormatRoutine {
+	if len(wanted) == 0 {
 		return nil
 	}
 	var mu sync.Mutex

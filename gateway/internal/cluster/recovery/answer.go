@@ -61,12 +61,6 @@ func (r *Rebuilder) follow(ctx context.Context, peer federation.Region, ask *led
 	if waits := link.CheckFollow(r.Now(), began); waits != "" {
 		return waits, nil
 	}
-	if r.Ledger.InForce().Format < ledger.FormatRecovery { // some node of this region runs an older release
-		if link.NewEpoch != 0 {
-			return ledger.WaitsOperators, nil
-		}
-		return "", nil
-	}
 	return "", r.propose(ctx, &ledger.FollowRecovery{
 		Peer: peer, Began: began, LostFrom: ask.LostFrom, OwnEpoch: r.NewEpoch(),
 	})

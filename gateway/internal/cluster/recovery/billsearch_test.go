@@ -35,13 +35,13 @@ func (s hookedService) PaymentsOfBill(ctx context.Context, institution, bill str
 	return s.Service.PaymentsOfBill(ctx, institution, bill)
 }
 
-// TestRetryDuringSearchHidesNoBill: a rejected request searches for its bill. Meanwhile, the lost request
+// TestRetryDuringSearchHidesNoBill: a platform searches for a rejected bill. Meanwhile, the lost request
 // of that bill comes again, so that the last unknown bill becomes known.
 func TestRetryDuringSearchHidesNoBill(t *testing.T) {
 	withOlderPayments(t, func(w *restoretest.LostRegion) {
 		w.TakeBackup()
 		bill := newCashierBill(w, w.Son)
-		wantSettlement(w, bill, client.Paid)
+		payInTwoSteps(w, bill)
 		w.RecoverFully()
 		again := bill
 		again.RequestID, again.Credential.Type = "again", "kin_account"
@@ -53,9 +53,10 @@ func TestRetryDuringSearchHidesNoBill(t *testing.T) {
 			Clock:   time.Now, Logger: r.Logger(), Metrics: registry, Gatherer: registry,
 		})
 		w.Must(err)
-		s := connectThrough(w, olderLine{apiLine{&rulesDrill{}, server}}).Settle(w.T.Context(), again)
-		if w.WantSpent(beijing, 100_00, 0); s.State != client.Pending {
-			w.T.Errorf("100.00 of the bill is captured, but it is %s (%s) with %s in cash", s.State, s.Reason, s.CashDue)
+		found, err := connectThrough(w, apiLine{&rulesDrill{}, server}).SearchPayments(w.T.Context(),
+			client.PaymentSearch{BillID: bill.Bill.ID, Institution: bill.Institution.Code, Limit: 1})
+		if w.WantSpent(beijing, 100_00, 0); err == nil && found.BillUsed != "" && found.BillUsed != "100.00" {
+			w.T.Errorf("100.00 of the bill is captured, but bill_used is %s", found.BillUsed)
 		}
 		wantSettlement(w, again, client.Pending)
 	})

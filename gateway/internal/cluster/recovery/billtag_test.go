@@ -3,6 +3,7 @@
 package recovery_test
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -88,21 +89,28 @@ func TestLostBillIsKnownByItsPaymentID(t *testing.T) {
 	}
 }
 
-// TestBillTagIsUsedAfterAnUpgrade: the backup is from before the upgrade, and the region is recovered
-// before it upgrades again.
+// TestBillTagIsUsedAfterAnUpgrade: the backup is from before the upgrade. The region is upgraded again
+// before its recovery, or release 0.6.0 has recovered it before that.
 func TestBillTagIsUsedAfterAnUpgrade(t *testing.T) {
-	withOlderRegion(t, func(w *restoretest.LostRegion, _ *terminatingCore, upgrade func()) {
-		w.TakeBackup()
-		upgrade()
-		payLostBill(w, w.Son)
-		w.HoldBack()
-		w.RecoverFully()
-		upgrade()
-		w.WantCode(enterUnderNewVisit(w, w.Son, "30.01"), code.AmountExceedsSelfBorne)
-		w.Pay(beijing, w.Child, "unrelated", "70.00")
-		payLostBill(w, w.Son)
-		w.WantSpent(beijing, 140_00, 0)
-	})
+	t.Parallel()
+	for _, isUpgradedFirst := range []bool{true, false} {
+		t.Run(strconv.FormatBool(isUpgradedFirst), func(t *testing.T) {
+			withOlderRegion(t, func(w *restoretest.LostRegion, _ *terminatingCore, upgrade func()) {
+				w.TakeBackup()
+				upgrade()
+				payLostBill(w, w.Son)
+				if w.HoldBack(); isUpgradedFirst {
+					w.Upgrade = upgrade
+				}
+				w.RecoverFully()
+				upgrade()
+				w.WantCode(enterUnderNewVisit(w, w.Son, "30.01"), code.AmountExceedsSelfBorne)
+				w.Pay(beijing, w.Child, "unrelated", "70.00")
+				payLostBill(w, w.Son)
+				w.WantSpent(beijing, 140_00, 0)
+			})
+		})
+	}
 }
 
 // TestLostBillWaitsForAnUnreachablePeer: the peer's responses show that it may have paid the bill.

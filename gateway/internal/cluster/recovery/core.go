@@ -288,9 +288,6 @@ func (c *coreReading) selectRefs(v ledger.View) error {
 // keepUnreturned makes a call, and opens a suspense item for what a closed account has not taken back from the hold.
 func (c *coreReading) keepUnreturned(ctx context.Context, ref string, call func(context.Context) error) error {
 	asking, unreturned := adapters.WithUnreturned(ctx)
-	if c.Ledger.InForce().Format < ledger.FormatRoutine {
-		asking = ctx // the ledger could not keep the money
-	}
 	if err := call(asking); err != nil || unreturned.Load() == 0 {
 		return err
 	}
@@ -392,7 +389,7 @@ func (c *coreReading) releaseOrphans(ctx context.Context) error {
 			if err == nil {
 				continue
 			}
-			if ctx.Err() != nil || c.Ledger.InForce().Format < ledger.FormatRoutine {
+			if ctx.Err() != nil {
 				return fmt.Errorf("recovery: %s: %w", ref, err)
 			}
 			left = append(left, h)

@@ -52,7 +52,6 @@ type facts struct {
 
 	ambiguous map[string]bool // ids that the peer has used for different requests
 	restarted bool            // this region has signed a message in an epoch that it began after the backup
-	inherits  bool            // the effects version knows successors
 }
 
 func (f *facts) hold(id string) *ledger.HoldFacts { return f.holds.find(id, ledger.HoldFacts{ID: id}) }

@@ -32,7 +32,7 @@ func (c *ownerCore) Refund(ctx context.Context, call adapters.Call, hold string,
 	return c.SimCore.Refund(ctx, call, hold, amount)
 }
 
-// withOwnerCore runs in data format 9 unless newest is set. upgrade raises Beijing's format.
+// withOwnerCore runs in data format 9 unless newest is set. upgrade raises the format of all regions.
 func withOwnerCore(t *testing.T, newest bool, act func(w *restoretest.LostRegion, upgrade func())) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -58,7 +58,7 @@ func withOwnerCore(t *testing.T, newest bool, act func(w *restoretest.LostRegion
 		w.Put(beijing, &ledger.NameHistory{ID: "history"})
 		act(w, func() {
 			upgraded.Store(true)
-			w.Put(beijing, &ledger.Upgrade{Format: ledger.FormatNewest})
+			upgradeAll(w)
 		})
 		if p := core.named.Load(); p != nil && *p != regiontest.CorePersonOf(w.Father) {
 			t.Errorf("the father has paid, and the refund goes to %s; alarms %q", p.Name, w.OpenAlarms())
@@ -70,13 +70,16 @@ func withOwnerCore(t *testing.T, newest bool, act func(w *restoretest.LostRegion
 // hold.
 func TestWrongAttributionRedirectsNoRefund(t *testing.T) {
 	t.Parallel()
-	for _, upgradeAt := range []string{"start", "refund", "never"} {
+	for _, upgradeAt := range []string{"start", "restore", "refund"} {
 		t.Run(upgradeAt, func(t *testing.T) {
 			t.Parallel()
 			withOwnerCore(t, upgradeAt == "start", func(w *restoretest.LostRegion, upgrade func()) {
 				_, wrong := w.AddFamily()
 				w.TakeBackup()
 				paid := w.Pay(beijing, w.Son, "lost", "70.00")
+				if upgradeAt == "restore" {
+					w.Upgrade = upgrade
+				}
 				w.RecoverFully()
 				w.Put(beijing, &ledger.AttributeHold{HoldID: regiontest.HoldOf(paid), GrantID: wrong})
 				if upgradeAt == "refund" {

@@ -41,7 +41,7 @@ func (f *facts) addOwnMessage(body *wirepb.Body, at time.Time) {
 		f.addRefundTag(k.Refund.GetRefundId(), wire.ReadRefundTag(k.Refund))
 		if r := f.refund(k.Refund.GetRefundId(), k.Refund.GetHoldId()); r.Amount == 0 {
 			r.Amount, r.At = money.Amount(k.Refund.GetAmount()), at
-			f.addRefundHome(r, k.Refund)
+			addRefundHome(r, k.Refund)
 		}
 	case *wirepb.Body_HoldAnswer:
 		f.addOwnAnswer(k.HoldAnswer, at)
@@ -77,9 +77,9 @@ func (f *facts) addOwnAnswer(m *wirepb.HoldAnswer, at time.Time) {
 	}
 }
 
-// addRefundHome notes that a refund was sent to a successor. Older nodes would store these facts differently.
-func (f *facts) addRefundHome(r *ledger.RefundFacts, m *wirepb.Refund) {
-	if home, inDoubt := wire.ReadRefundHome(m); f.inherits && federation.Region(home).Valid() {
+// addRefundHome notes that a refund was sent to a successor.
+func addRefundHome(r *ledger.RefundFacts, m *wirepb.Refund) {
+	if home, inDoubt := wire.ReadRefundHome(m); federation.Region(home).Valid() {
 		r.Home, r.InDoubt = home, r.InDoubt || inDoubt
 	}
 }
@@ -154,7 +154,7 @@ func (f *facts) addProvenRequest(request peerRequest) {
 		id := k.Refund.GetRefundId() + "/" + k.Refund.GetHoldId()
 		if r := f.refunds.byID[id]; r != nil && ledger.RegionOfID(r.HoldID) != f.self {
 			r.Amount = agree(f, id, r.Amount, money.Amount(k.Refund.GetAmount()))
-			f.addRefundHome(r, k.Refund)
+			addRefundHome(r, k.Refund)
 		}
 	}
 }

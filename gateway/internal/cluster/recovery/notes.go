@@ -131,9 +131,6 @@ func (f *facts) addRefundTag(refundID, tag string) {
 }
 
 func (r *Rebuilder) proposeNotes(ctx context.Context, job *leader.Job, generation uint64, found *facts) error {
-	if r.Ledger.InForce().Format < ledger.FormatRoutine {
-		return nil
-	}
 	holdNotes := slices.Clone(found.holdNotes)
 	for _, n := range found.payerNotes.list {
 		holdNotes = append(holdNotes, *n)

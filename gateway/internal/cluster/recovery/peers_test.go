@@ -36,7 +36,7 @@ func recoverWithout(w *restoretest.LostRegion, peer federation.Region) {
 	w.Finish()
 }
 
-// recoverWithOldPeer treats a peer as one of 0.2.0, as TestClaimsOfOldPeerNeedOperators does.
+// recoverWithOldPeer logs what an earlier release has logged about a peer of 0.2.0, which returned no messages.
 func recoverWithOldPeer(w *restoretest.LostRegion, peer federation.Region) {
 	w.RestoreBeijing()
 	w.Bus.Cut(federation.Lane{From: beijing, To: peer})

@@ -112,7 +112,6 @@ func (r *Rebuilder) rebuildFrom(
 ) {
 	source, err := leader.FindInOwnState(r.Log, r.Ledger, ledger.View.Source, region)
 	found := &facts{self: r.Self, ambiguous: map[string]bool{}}
-	found.inherits = r.Ledger.InForce().Format >= ledger.FormatCenter
 	report := &ledger.ReportSource{Generation: history.Generation, Source: region}
 	switch {
 	case err != nil:
@@ -127,7 +126,7 @@ func (r *Rebuilder) rebuildFrom(
 		if r.isGone(history, region, err) {
 			report.Removed, found, err = true, &facts{}, nil
 		}
-		report.Restarted = found.restarted && r.Ledger.InForce().Format >= ledger.FormatRoutine
+		report.Restarted = found.restarted
 	}
 	if err == nil {
 		err = r.proposeFacts(ctx, report, found)

@@ -54,8 +54,7 @@ type rulesDrill struct {
 	story     []string
 	faults    []string
 
-	olderClients map[federation.Region]*client.Client // They settle with the released procedure.
-	late         []*cashBill                          // A call of settle is still on its way when Beijing is restored.
+	late []*cashBill // A call of settle is still on its way when Beijing is restored.
 }
 
 // TestPlatformRulesAfterRestore: with a platform that follows only the manual's rules, no money
@@ -130,7 +129,6 @@ func (d *rulesDrill) start(t *testing.T) {
 	f.Start(t)
 	passTime(joining)
 	d.clients = map[federation.Region]*client.Client{}
-	d.olderClients = map[federation.Region]*client.Client{}
 	d.connect(beijing)
 	d.connect(shanghai)
 	d.patients = []regiontest.Person{
@@ -179,7 +177,6 @@ func (d *rulesDrill) connect(at federation.Region) {
 	})
 	d.must(err)
 	d.clients[at] = connectThrough(d.w, apiLine{d, server})
-	d.olderClients[at] = connectThrough(d.w, olderLine{apiLine{d, server}})
 }
 
 // send makes a request's first attempt. Unless it is heard, the caller stops before one of the first two responses.

@@ -132,18 +132,15 @@ func (d *rulesDrill) newPayment() *sentRequest {
 	r, patient := d.addRequest("pay", b.at, b), pickOne(d, d.patients...)
 	b.id, r.takes, d.bills = r.id, true, append(d.bills, b)
 	form := d.Regions[b.at].PaymentRequest(patient, b.id, b.amount.String())
-	how := pickOne(d, client.ConfirmAuto, client.ConfirmManual, "released settle", "settle", "settle")
+	how := pickOne(d, client.ConfirmAuto, client.ConfirmManual, "settle", "settle", "settle")
 	form.RequestID, form.AllowPartial = r.id, new(d.rng.IntN(3) > 0)
 	if how == client.ConfirmAuto {
 		form.Confirm = how
 	}
 	d.note("%s: for %s, %s, partial %t", r.id, patient.Region, how, *form.AllowPartial)
 	r.send = func(ctx context.Context, c *client.Client) (bool, error) {
-		switch how {
-		case "settle":
+		if how == "settle" {
 			return d.callSettle(ctx, c, b, form)
-		case "released settle":
-			return d.callSettle(ctx, d.olderClients[b.at], b, form)
 		}
 		got, err := c.CreatePayment(ctx, form)
 		return err == nil && d.recordPayment(b, &got), err

@@ -7,8 +7,6 @@ package recovery_test
 import (
 	"errors"
 	"net/http"
-	"net/http/httptest"
-	"slices"
 	"testing"
 	"time"
 
@@ -50,43 +48,28 @@ func connectCashier(w *restoretest.LostRegion) *client.Client {
 	return connectThrough(w, newCashierLine(w))
 }
 
-// olderLine answers like a region that does not offer settle, so the client uses the released procedure.
-type olderLine struct{ line http.RoundTripper }
-
-func (l olderLine) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.URL.Path != "/v1/payments/settle" {
-		return l.line.RoundTrip(r)
-	}
-	out := httptest.NewRecorder()
-	out.WriteHeader(http.StatusNotFound)
-	_, err := out.WriteString(`{"status": 404, "code": "not_found", "outcome": "none"}`)
-	return out.Result(), err
-}
-
-func connectOlderCashier(w *restoretest.LostRegion) *client.Client {
-	return connectThrough(w, olderLine{newCashierLine(w)})
-}
-
 func newCashierBill(w *restoretest.LostRegion, who regiontest.Person) client.PaymentRequest {
 	bill := w.Regions[beijing].PaymentRequest(who, "bill", "100.00")
 	bill.RequestID = "first"
 	return bill
 }
 
-// wantSettlement settles a bill with the released procedure and with the call. The call is the one that pays. Otherwise
-// it comes second, because it can close the request ID.
 func wantSettlement(w *restoretest.LostRegion, bill client.PaymentRequest, want client.SettlementState) {
 	w.T.Helper()
-	cashiers := []*client.Client{connectOlderCashier(w), connectCashier(w)}
-	if want == client.Paid {
-		slices.Reverse(cashiers)
+	if s := connectCashier(w).Settle(w.T.Context(), bill); s.State != want {
+		w.T.Errorf("the bill is %s (%s) with %q in cash, want %s: %v", s.State, s.Reason, s.CashDue, want, s.Cause)
 	}
-	for i, c := range cashiers {
-		if s := c.Settle(w.T.Context(), bill); s.State != want {
-			w.T.Errorf("cashier %d: the bill is %s (%s) with %q in cash, want %s: %v",
-				i, s.State, s.Reason, s.CashDue, want, s.Cause)
-		}
-	}
+}
+
+// payInTwoSteps holds and confirms a bill, because the log of an older data format has no commands of settle.
+func payInTwoSteps(w *restoretest.LostRegion, bill client.PaymentRequest) {
+	w.T.Helper()
+	c := connectCashier(w)
+	held, err := c.CreatePayment(w.T.Context(), bill)
+	w.Must(err)
+	_, err = c.Confirm(w.T.Context(), held.PaymentID, client.Confirmation{RequestID: "confirm"}, 5*time.Second)
+	w.Must(err)
+	w.WantStatus(held.PaymentID, client.PaymentCaptured)
 }
 
 // TestEndedHoldDoesNotBlockItsOwnBill (R-44): the payer's region goes down after the hold, and the payment is canceled
@@ -156,11 +139,11 @@ func TestBillPaidIncludesShortfall(t *testing.T) {
 		bill := newCashierBill(w, kin)
 		confirmWithShortfall(w, bill, "40.00")
 		bill.RequestID = "again"
-		s := connectOlderCashier(w).Settle(w.T.Context(), bill)
-		if e, ok := errors.AsType[*client.ProblemError](s.Cause); !ok || e.Problem.BillPaid != "100.00" {
-			w.T.Errorf("100.00 is confirmed, but the cashier is told: %v", s.Cause)
+		_, err := connectCashier(w).CreatePayment(w.T.Context(), bill)
+		if e, ok := errors.AsType[*client.ProblemError](err); !ok || e.Problem.BillPaid != "100.00" {
+			w.T.Errorf("100.00 is confirmed, but the cashier is told: %v", err)
 		}
-		s = connectCashier(w).Settle(w.T.Context(), bill)
+		s := connectCashier(w).Settle(w.T.Context(), bill)
 		if s.Result != client.ResultAlreadyPaid || s.OthersPaid != "100.00" || s.CashDue != "0.00" {
 			w.T.Errorf("100.00 is confirmed, but the cashier is told: %+v", s)
 		}
@@ -185,7 +168,7 @@ func TestRecoveredBillWithoutTag(t *testing.T) {
 	story := func(w *restoretest.LostRegion) {
 		w.TakeBackup()
 		bill := newCashierBill(w, w.Niece)
-		wantSettlement(w, bill, client.Paid)
+		payInTwoSteps(w, bill)
 		w.RecoverFully()
 		w.WantSpent(shanghai, 100_00, 0)
 		if w.Upgrade != nil { // The payment's ID has the request's tag, but not the bill's.

@@ -5,7 +5,6 @@ package recovery_test
 // This file settles rejected bills that resemble a recovered payment, and bills of which a part is already used.
 
 import (
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -35,7 +34,7 @@ func resolveOpenAlarms(w *restoretest.LostRegion) {
 func TestDoubtedRejectionCanBeCleared(t *testing.T) {
 	story := func(w *restoretest.LostRegion) {
 		w.TakeBackup()
-		wantSettlement(w, newCashierBill(w, w.Son), client.Paid)
+		payInTwoSteps(w, newCashierBill(w, w.Son))
 		w.RecoverFully()
 		bill := w.Regions[beijing].PaymentRequest(regiontest.NewResident(string(fuzhou), "陈小华", 77), "other", "100.00")
 		bill.RequestID = "uninsured"
@@ -62,7 +61,7 @@ func TestRejectionHidesNoDoubtOfTheLog(t *testing.T) {
 	story := func(w *restoretest.LostRegion, who regiontest.Person, amount string) {
 		w.TakeBackup()
 		bill := newCashierBill(w, who)
-		wantSettlement(w, bill, client.Paid)
+		payInTwoSteps(w, bill)
 		w.RecoverFully()
 		bill.RequestID, bill.Amount = "again", amount
 		if s := connectCashier(w).Settle(w.T.Context(), bill); s.Reason != "possible_duplicate" {
@@ -102,43 +101,6 @@ func TestKinCodeHidesNoUnknownBill(t *testing.T) {
 		w.WantSpent(shanghai, 100_00, 0)
 		wantSettlement(w, bill, client.Pending)
 	})
-}
-
-// hookedLine runs a function before each request.
-type hookedLine struct {
-	line   http.RoundTripper
-	before func(*http.Request)
-}
-
-func (l hookedLine) RoundTrip(r *http.Request) (*http.Response, error) {
-	l.before(r)
-	return l.line.RoundTrip(r)
-}
-
-// TestOwnPaymentOfAPartIsNoticed: one call is rejected, and another call with the same request is paid before
-// the released procedure makes its checks. The request is for half of the bill, so bill_used leaves room for it.
-func TestOwnPaymentOfAPartIsNoticed(t *testing.T) {
-	for _, selfBorne := range []string{"100.00", "200.00"} {
-		t.Run(selfBorne, func(t *testing.T) {
-			restoretest.Run(t, restoretest.InBook, true, func(w *restoretest.LostRegion) {
-				kin := regiontest.NewResident(string(fuzhou), "陈小华", 77)
-				bill := newCashierBill(w, kin)
-				bill.Bill.Total, bill.Bill.SelfBorne = selfBorne, selfBorne
-				c := connectThrough(w, hookedLine{olderLine{newCashierLine(w)}, func(r *http.Request) {
-					if r.URL.Path == "/v1/info" {
-						w.Must(w.Regions[fuzhou].OpenAccounts(w.T.Context(), kin))
-						w.CreateGrant(beijing, w.Father, kin)
-						regiontest.PassTime(time.Second)
-						wantSettlement(w, bill, client.Paid)
-					}
-				}})
-				s := c.Settle(w.T.Context(), bill)
-				if w.WantSpent(beijing, 100_00, 0); s.State == client.NotPaid {
-					w.T.Errorf("this request has captured 100.00, but it is %s (%s) with %s in cash", s.State, s.Reason, s.CashDue)
-				}
-			})
-		})
-	}
 }
 
 // TestWholeShortfallIsNotChargedAgain: nothing of a confirmed bill could be captured. Another relative's

@@ -47,17 +47,8 @@ func (c *coreReading) readSuspenseReturns(ctx context.Context) error {
 			})
 		}
 		if err == nil && r.Done {
-			err = c.recordSuspenseReturn(ctx, r)
+			err = c.propose(ctx, r)
 		}
 	}
 	return err
-}
-
-// recordSuspenseReturn raises an alarm if the restore has lost the upgrade too. The item then stays open until
-// operators repeat the return, which uses the same references.
-func (c *coreReading) recordSuspenseReturn(ctx context.Context, r *ledger.SuspenseResult) error {
-	if c.Ledger.InForce().Format < ledger.FormatCorrections {
-		return c.propose(ctx, &ledger.RaiseAlarm{What: ledger.AlarmRecoveryIncomplete, ID: r.Item, Amount: r.Amount})
-	}
-	return c.propose(ctx, r)
 }

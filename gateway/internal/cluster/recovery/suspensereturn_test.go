@@ -118,19 +118,35 @@ func TestReturnOfReleasedMoney(t *testing.T) {
 	})
 }
 
-// TestReturnLostWithTheUpgrade: the backup's format cannot record the return, so an alarm blocks a
-// payout. Returning the item again ends it without another credit.
+// loseReturnAndUpgrade returns a suspense item after an upgrade. The backup is from before both.
+func loseReturnAndUpgrade(w *restoretest.LostRegion, upgrade func()) {
+	paid := w.Pay(shanghai, w.Child, "v1", "100.00")
+	setFatherStatus(w, policy.StatusTerminated, 100_00)
+	w.WantRefunded(shanghai, paid, "r1", 40_00)
+	setFatherStatus(w, policy.StatusNormal, 100_00)
+	w.TakeBackup()
+	upgrade()
+	settleItem(w, wantSuspense(w, "suspense"), ledger.EndReturned)
+	w.WantSpent(beijing, 60_00, 0)
+	w.HoldBack()
+}
+
+// TestReturnAfterAnOlderBackupIsRecovered: the restored region is upgraded before its recovery.
+func TestReturnAfterAnOlderBackupIsRecovered(t *testing.T) {
+	withOlderRegion(t, func(w *restoretest.LostRegion, _ *terminatingCore, upgrade func()) {
+		loseReturnAndUpgrade(w, upgrade)
+		w.Upgrade = upgrade
+		w.RecoverFully()
+		wantSuspense(w, "")
+		w.WantSpent(beijing, 60_00, 0)
+	})
+}
+
+// TestReturnLostWithTheUpgrade: release 0.6.0 has recovered the region in a format that cannot record the
+// return, so an alarm blocks a payout. Returning the item again ends it without another credit.
 func TestReturnLostWithTheUpgrade(t *testing.T) {
 	withOlderRegion(t, func(w *restoretest.LostRegion, _ *terminatingCore, upgrade func()) {
-		paid := w.Pay(shanghai, w.Child, "v1", "100.00")
-		setFatherStatus(w, policy.StatusTerminated, 100_00)
-		w.WantRefunded(shanghai, paid, "r1", 40_00)
-		setFatherStatus(w, policy.StatusNormal, 100_00)
-		w.TakeBackup()
-		upgrade()
-		settleItem(w, wantSuspense(w, "suspense"), ledger.EndReturned)
-		w.WantSpent(beijing, 60_00, 0)
-		w.HoldBack()
+		loseReturnAndUpgrade(w, upgrade)
 		w.RecoverFully()
 		upgrade()
 		id := wantSuspense(w, "suspense_restored")

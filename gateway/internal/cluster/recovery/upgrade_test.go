@@ -3,7 +3,6 @@
 package recovery_test
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -21,11 +20,14 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/simtest/regiontest"
 	"gongji/gateway/internal/simtest/restoretest"
+	"gongji/gateway/internal/support/record"
 )
 
-// heldBackLog keeps its region at data format 9 until upgraded is set.
+// heldBackLog writes old data until upgraded is set. It keeps its region at data format 9, and stores each command as
+// the releases up to 0.6.0 have proposed it in that format.
 type heldBackLog struct {
 	consensus.Log
 
@@ -33,16 +35,30 @@ type heldBackLog struct {
 }
 
 func (l heldBackLog) Propose(ctx context.Context, command []byte) ([]byte, error) {
-	if !l.upgraded.Load() && bytes.Equal(command, ledger.EncodeCommand(&ledger.Upgrade{Format: ledger.FormatNewest})) {
-		command = ledger.EncodeCommand(&ledger.Upgrade{Format: ledger.FormatRoutine - 1})
+	decoded, err := ledger.DecodeCommand(command)
+	if err != nil || l.upgraded.Load() {
+		return l.Log.Propose(ctx, command)
 	}
-	if decoded, _ := ledger.DecodeCommand(command); !l.upgraded.Load() {
-		if c, ok := decoded.(*ledger.MakeGrant); ok { // Release 0.3.0 puts no tag into the ID.
-			c.GrantID = c.GrantID[:9] + strings.Repeat(c.GrantID[9:14], 4) + c.GrantID[29:]
-			command = ledger.EncodeCommand(c)
-		}
+	switch c := decoded.(type) {
+	case *ledger.Upgrade:
+		c.Format = ledger.FormatRoutine - 1
+	case *ledger.MakeGrant: // Release 0.3.0 puts no tag into the ID.
+		c.GrantID = c.GrantID[:9] + strings.Repeat(c.GrantID[9:14], 4) + c.GrantID[29:]
+	case *ledger.ReportSource:
+		c.Restarted = false
+	case *ledger.RebuildNotes:
+		return record.Encode(new(state.Outcome)), nil
+	case *ledger.SuspenseResult:
+		decoded = &ledger.RaiseAlarm{What: ledger.AlarmRecoveryIncomplete, ID: c.Item, Amount: c.Amount}
 	}
-	return l.Log.Propose(ctx, command)
+	return l.Log.Propose(ctx, ledger.EncodeCommand(decoded))
+}
+
+// upgradeAll raises the data format of every region.
+func upgradeAll(w *restoretest.LostRegion) {
+	for _, at := range []federation.Region{beijing, shanghai, fuzhou} {
+		w.Put(at, &ledger.Upgrade{Format: ledger.FormatNewest})
+	}
 }
 
 // terminatingCore keeps what it releases for a caller that can take it, and otherwise credits the closed account.
@@ -65,7 +81,7 @@ func (c *terminatingCore) Release(ctx context.Context, call adapters.Call, hold 
 	return c.SimCore.Release(ctx, call, hold)
 }
 
-// withOlderRegion is restoretest.With in data format 9. upgrade raises Beijing's format.
+// withOlderRegion is restoretest.With in data format 9. upgrade raises the format of all regions.
 func withOlderRegion(t *testing.T, act func(w *restoretest.LostRegion, core *terminatingCore, upgrade func())) {
 	t.Helper()
 	runOlderRegion(t, restoretest.InPlainCore, act)
@@ -103,7 +119,7 @@ func runOlderRegion(
 		w.HoldBack = func() { upgraded.Store(false) }
 		act(w, core, func() {
 			upgraded.Store(true)
-			w.Put(beijing, &ledger.Upgrade{Format: ledger.FormatNewest})
+			upgradeAll(w)
 		})
 	})
 }

@@ -63,7 +63,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 func (k *Keeper) repeatStep(ctx context.Context, step func(context.Context, *ledger.Deletion) error) error {
 	for leader.Pause(ctx, k.Interval); ctx.Err() == nil; leader.Pause(ctx, k.Interval) {
 		d, err := k.readDeletion()
-		if err != nil || k.Ledger.InForce().Format < ledger.FormatHistory {
+		if err != nil {
 			continue // other checks report a state that cannot be read
 		}
 		if err = step(ctx, &d); err != nil && ctx.Err() == nil && !errors.Is(err, consensus.ErrNoLeader) {

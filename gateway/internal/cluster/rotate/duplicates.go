@@ -26,7 +26,7 @@ type duplicateCheck struct {
 // checkDuplicates checks one page. A page that fails is repeated, and raising an alarm again changes nothing.
 func (r *Rotator) checkDuplicates(ctx context.Context) error {
 	c, in := &r.duplicates, r.Ledger.InForce()
-	if c.done || in.Format < ledger.FormatTakeover || in.History.InRecovery() {
+	if c.done || in.History.InRecovery() {
 		return nil
 	}
 	page, err := leader.FindInOwnState(r.Log, r.Ledger, ledger.View.FindPermitHolders, c.from)

@@ -27,7 +27,7 @@ import (
 )
 
 const (
-	// testsHeader marks the calls of a node that tests addresses. Earlier releases reject unknown fields in a body.
+	// testsHeader makes a first node of release 0.6.0 wait for the caller's test of the addresses.
 	testsHeader = "Gongji-Tests-Addresses"
 	retestEvery = 5 * time.Second // after a success
 	dialTime    = 7 * time.Second // A resolver tries its second server after 5 s.
@@ -68,13 +68,13 @@ func (g *Founding) listAddresses() addressList {
 	return l
 }
 
-// judgeAddresses skips nodes of earlier releases. The test ends with the first release, which frees a peer port.
+// judgeAddresses skips nodes that have not called. The test ends with the first release, which frees a peer port.
 func (g *Founding) judgeAddresses() AddressResult {
 	var out AddressResult
 	digest := g.listAddresses().digest()
 	for _, n := range g.Draft.Plan.Nodes {
-		switch report, tests := g.got.Reports[n.ID]; {
-		case !tests || g.got.Released:
+		switch report, hasCalled := g.got.Reports[n.ID]; {
+		case !hasCalled || g.got.Released:
 		case report.List != digest:
 			out.Untested = append(out.Untested, n.ID)
 		default:

@@ -49,22 +49,21 @@ func TestWrongAddressIsNamed(t *testing.T) {
 	}
 }
 
-// TestOnlyCurrentReportsCount: a changed address voids the reports, and a node of an earlier release needs none.
+// TestOnlyCurrentReportsCount: a changed address voids the reports.
 func TestOnlyCurrentReportsCount(t *testing.T) {
 	t.Parallel()
 	f := Founder{Folder: Folder(t.TempDir())}
 	g, _ := f.Folder.ReadFounding(emm.New())
 	g.Draft = &Draft{Plan: Plan{Nodes: []Node{{ID: "n1"}, {ID: "n2"}}}}
-	want := func(report addressReport, tests bool, untested int) {
+	want := func(report addressReport, untested int) {
 		t.Helper()
-		if err := f.storeReport(g, "n2", report, tests); err != nil || len(g.judgeAddresses().Untested) != untested {
+		if err := f.storeReport(g, "n2", report); err != nil || len(g.judgeAddresses().Untested) != untested {
 			t.Errorf("%+v, %v", g.judgeAddresses(), err)
 		}
 	}
-	want(addressReport{}, true, 1)
-	want(addressReport{List: g.listAddresses().digest()}, true, 0)
-	want(addressReport{}, true, 0)
+	want(addressReport{}, 1)
+	want(addressReport{List: g.listAddresses().digest()}, 0)
+	want(addressReport{}, 0)
 	g.Draft.Plan.Nodes[0].Port++
-	want(addressReport{}, true, 1)
-	want(addressReport{}, false, 0)
+	want(addressReport{}, 1)
 }

@@ -171,18 +171,16 @@ func (f *Founder) testAddresses(ctx context.Context, test *AddressTest) (*Foundi
 	if g, err = f.read(); err != nil || ctx.Err() != nil {
 		return nil, cmp.Or(err, ctx.Err())
 	}
-	return g, f.storeReport(g, g.Keys.ID, test.report, true)
+	return g, f.storeReport(g, g.Keys.ID, test.report)
 }
 
 // storeReport keeps the earlier report if the new one is empty, as that of a command is. The caller holds mu.
-func (f *Founder) storeReport(g *Founding, id string, report addressReport, tests bool) error {
+func (f *Founder) storeReport(g *Founding, id string, report addressReport) error {
 	old, known := g.got.Reports[id]
-	if report = cmp.Or(report, old); known == tests && report == old {
+	if report = cmp.Or(report, old); known && report == old {
 		return nil
 	}
-	if g.got.Reports[id] = report; !tests {
-		delete(g.got.Reports, id)
-	}
+	g.got.Reports[id] = report
 	return f.Folder.writeJSON(progressFile, g.got)
 }
 
@@ -232,7 +230,7 @@ func (f *Founder) newHandler() http.Handler {
 		var c founderCall
 		ctx := q.Context()
 		f.serve(w, q, &c, func(g *Founding) (any, error) {
-			a, err := f.answerJoin(ctx, g, &c, q.Header.Get(testsHeader) != "")
+			a, err := f.answerJoin(ctx, g, &c)
 			if g.IsReleased() {
 				return a, err
 			}
@@ -307,7 +305,7 @@ func (f *Founder) answerApproval(ctx context.Context, g *Founding, a *Approval) 
 	return g.progress(), err
 }
 
-func (f *Founder) answerJoin(ctx context.Context, g *Founding, c *founderCall, tests bool) (JoinAnswer, error) {
+func (f *Founder) answerJoin(ctx context.Context, g *Founding, c *founderCall) (JoinAnswer, error) {
 	fingerprint, isNew := c.Keys.Fingerprint(f.Suite), false
 	e := Event{What: "node_joined", Object: c.Keys.ID + " " + fingerprint}
 	err := c.Keys.Check(f.Suite)
@@ -318,7 +316,7 @@ func (f *Founder) answerJoin(ctx context.Context, g *Founding, c *founderCall, t
 		err = f.record(ctx, g, e, err)
 	}
 	if err == nil {
-		err = f.storeReport(g, c.Keys.ID, c.Report, tests)
+		err = f.storeReport(g, c.Keys.ID, c.Report)
 	}
 	plan := g.Plan()
 	switch waiting := g.Waiting(); {

@@ -32,7 +32,7 @@ const (
 	receiversMax = 16              // more than a region has members
 	sharePurpose = "gongji shared keys v1"
 
-	// questionPrefix begins every question of this package. Nodes of earlier releases do not know them.
+	// questionPrefix begins every question of this package.
 	questionPrefix = `{"upkeep":`
 	askList        = "list"
 	askReceiver    = "receiver" // like askList, but the node reads its ring again, and names a fresh key

@@ -312,7 +312,6 @@ func TestReturnOfAnOlderNodeAlsoWaits(t *testing.T) {
 	countrytest.Run(t, five, func(w *countrytest.Country) {
 		startAtFormat(w, ledger.FormatBills-1)
 		p := w.WantList(fuzhou, "400.00").Payments[0]
-		w.WantList(fuzhou, "400.00 copy")
 		w.Must(w.Match(fuzhou, fuzhou, entry("1", beijing, -400_00, p.Reference), entry("2", beijing, 400_00, p.Reference)))
 		c, err := w.Regions[fuzhou].Bank().PlanDecisions(w.T.Context(), []admin.BankDecision{{
 			ID: findOpenEntry(w, fuzhou, "2").ID, As: admin.AsReturn, Of: []admin.BankShare{{ID: p.Order}},

@@ -131,7 +131,7 @@ func withBook[T any](ctx context.Context, o *Office, work func(*Book) (T, error)
 		var none T
 		in := o.Ledger.InForce()
 		if in.Directory == nil {
-			return none, refuseUpgrade()
+			return none, refuse("This region has no directory yet. Install one first.", "本统筹区尚无目录，请先安装目录。")
 		}
 		b, err := ReadBook(v, in)
 		if err != nil {

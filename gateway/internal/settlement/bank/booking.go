@@ -132,7 +132,7 @@ func (k *booking) finish() error {
 		k.c.Transfers = append(k.c.Transfers, t.Book)
 		k.c.Alarms = append(k.c.Alarms, listIssueAlarms(t, k.office.Now())...)
 	}
-	return k.fitFormat()
+	return nil
 }
 
 // updateMark signs that a transfer is complete, or that it no longer is.

@@ -75,16 +75,15 @@ func TestRestoreMayLoseACopy(t *testing.T) {
 	})
 }
 
-// TestUnrecordedCopyIsAssumed: nothing new is stored before the upgrade, so any older list may have a copy.
+// TestUnrecordedCopyIsAssumed: release 0.5.0 has stored no copies, so any of its lists may have a copy.
 func TestUnrecordedCopyIsAssumed(t *testing.T) {
 	t.Parallel()
 	countrytest.Run(t, five, func(w *countrytest.Country) {
 		startAtFormat(w, ledger.FormatBills-1)
 		reference := w.WantList(fuzhou, "400.00").Payments[0].Reference
-		w.WantList(fuzhou, "400.00 copy")
 		returnFirstOrder(w, reference)
 		if x := w.ReadBook(fuzhou).Transfers[0]; x.Book.Orders[0].Prints != 0 || x.Entries[1].Own+x.Entries[1].Label != "" {
-			w.T.Errorf("a node of release 0.5.0 would store other records: %+v", x)
+			w.T.Errorf("the records are not those of release 0.5.0: %+v", x)
 		}
 		w.Put(fuzhou, &ledger.Upgrade{Format: ledger.FormatNewest})
 		w.WantList(fuzhou, "")

@@ -3,9 +3,11 @@ package bank_test
 // This file tests cancellations, and the cases in which the gateway must leave the decision to operators.
 
 import (
+	"context"
 	"testing"
 	"time"
 
+	"gongji/consensus"
 	"gongji/consensus/consensustest"
 	"gongji/federation"
 	"gongji/gateway/client/admin"
@@ -123,11 +125,44 @@ func TestSuccessorPaysTheOtherHalf(t *testing.T) {
 	})
 }
 
+// olderLog stores each command as the releases before data format 16 have planned it, until the region is upgraded.
+type olderLog struct {
+	consensus.Log
+
+	books *ledger.Ledger
+}
+
+func (l olderLog) Propose(ctx context.Context, command []byte) ([]byte, error) {
+	format := l.books.InForce().Format
+	decoded, err := ledger.DecodeCommand(command)
+	if err != nil || format >= ledger.FormatBills {
+		return l.Log.Propose(ctx, command)
+	}
+	switch c := decoded.(type) {
+	case *ledger.Instruct: // Release 0.5.0 has not counted the prints of a list, and has stored nothing for a copy.
+		for _, t := range c.Transfers {
+			t.Orders[len(t.Orders)-1].Prints = 0
+		}
+	case *ledger.BookBank:
+		for i := range c.Entries {
+			c.Entries[i].Own, c.Entries[i].Label = "", ""
+		}
+		for i, t := range c.Transfers {
+			if format < ledger.FormatCorrections { // Release 0.4.0 had no orders.
+				c.Transfers[i] = ledger.BankTransfer{Reference: t.Reference, Entries: t.Entries, Version: t.Version}
+			}
+		}
+	}
+	return l.Log.Propose(ctx, ledger.EncodeCommand(decoded))
+}
+
 // startAtFormat starts new regions with an older format. Fuzhou and Xiamen owe Beijing 400.00 and 300.00 in a round.
 func startAtFormat(w *countrytest.Country, format int) {
 	w.Data.Version = 0
 	for _, code := range five {
 		w.Start(code, consensustest.Backup{})
+		r := w.Regions[code]
+		r.Log = olderLog{r.Log, r.Ledger}
 		w.Put(code, &ledger.Upgrade{Format: format})
 		p := federation.BankAliasPrefixes(code)
 		w.AddAlias(code, p[0]+countrytest.AccountOf(code), p[1]+"测试医保基金", p[2]+"测试银行")
@@ -146,11 +181,10 @@ func TestTransferFromBeforeTheListsIsAssumed(t *testing.T) {
 		startAtFormat(w, ledger.FormatCenter-1)
 		x := w.FindTransfer(fuzhou, beijing)
 		w.Put(fuzhou, &ledger.Upgrade{Format: ledger.FormatCorrections - 1})
-		wantText(w, w.Match(fuzhou, fuzhou), "upgrade is not finished")
 		if w.Confirm(x.From, x.To, x); countrytest.ReadView(w, fuzhou, func(v ledger.View) (ledger.BankTransfer, error) {
 			return state.Value[ledger.BankTransfer](v.State, state.KeyBank, ledger.PartBankTransfer+x.Reference)
 		}).Converted {
-			w.T.Error("a node of release 0.4.0 would store another record")
+			w.T.Error("the record is not that of release 0.4.0")
 		}
 		for _, code := range five {
 			w.Put(code, &ledger.Upgrade{Format: ledger.FormatNewest})

@@ -51,9 +51,6 @@ func (b *Book) nameList(at time.Time) string {
 }
 
 func (l *listing) plan(b *Book) (*ledger.Instruct, error) {
-	if b.in.Format < ledger.FormatCorrections {
-		return nil, refuseUpgrade()
-	}
 	if b.in.Directory.HasLeft(b.in.Self) {
 		return nil, refuse("This region has left the federation. Its successor %s pays its transfers.",
 			"本统筹区已退出联盟，其划款由承继方 %s 支付。", b.in.Directory.Successor(b.in.Self))
@@ -162,7 +159,7 @@ func (l *listing) addUnpaid(t *ledger.OwnTransfer, reprint bool) {
 			NameOrder(t.Reference, n), date.Of(o.At), t.Book.SumUnpaid(n))
 	}
 	// The transfer's new version also stops each waiting decision whose approver would not know of the copy.
-	if l.total > before && l.in.Format >= ledger.FormatBills {
+	if l.total > before {
 		l.c.Transfers = append(l.c.Transfers, t.Book)
 	}
 }
@@ -184,10 +181,7 @@ func (l *listing) addOrder(t *ledger.OwnTransfer, amount money.Amount) error {
 	// Nobody may have verified the account of an order that was never paid.
 	next.Changed = next.Changed || t.Instruction.Changed && t.Book.SumAllocated() == 0
 	order := ledger.BankOrder{
-		List: l.list.Number, At: l.list.At, Account: account.Number, Changed: next.Changed, Amount: amount,
-	}
-	if l.in.Format >= ledger.FormatBills {
-		order.Prints = 1
+		List: l.list.Number, At: l.list.At, Account: account.Number, Changed: next.Changed, Amount: amount, Prints: 1,
 	}
 	t.Book.Orders = append(t.Book.Orders, order)
 	l.c.Instructions, l.c.Transfers = append(l.c.Instructions, next), append(l.c.Transfers, t.Book)

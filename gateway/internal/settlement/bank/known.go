@@ -115,9 +115,6 @@ func mayBeSameRow(row *bankfile.Entry, e *ledger.BankEntry) bool {
 
 // noteDetails adds what a row says about its entry, and reports whether a stored entry lacks any of it.
 func (m *matching) noteDetails(e *ledger.BankEntry, row *bankfile.Entry) bool {
-	if m.in.Format < ledger.FormatBills {
-		return false
-	}
 	before := *e
 	e.Own, e.Label = cmp.Or(e.Own, m.account), cmp.Or(e.Label, lookUpLabel(row.Remark).word)
 	if hasBuiltSerial(e) && !hasBuiltSerial(&ledger.BankEntry{Day: row.Day, Serial: row.Serial}) {

@@ -229,7 +229,7 @@ func (m *matching) matchEntry(e *ledger.BankEntry) {
 		m.addEntry(e)
 		m.changed[e.ID], e.Why = true, why
 		// This stops each waiting request about the transfer, because its approver would not know of the entry.
-		if m.in.Format >= ledger.FormatBills && m.transfers[e.Remark] != nil {
+		if m.transfers[e.Remark] != nil {
 			m.touched[e.Remark] = true
 		}
 	}
@@ -244,9 +244,6 @@ func (m *matching) matchEntry(e *ledger.BankEntry) {
 // countKnown counts a row whose entry moves no money again, although the row may add details or its predecessors.
 func (m *matching) countKnown(e *ledger.BankEntry, hasDetails bool) {
 	if hasDetails || m.changed[e.ID] {
-		if m.in.Format < ledger.FormatBills {
-			return
-		}
 		m.changed[e.ID], m.c.Noted = true, append(m.c.Noted, e.ID)
 	}
 	m.c.Known++

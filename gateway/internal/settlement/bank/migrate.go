@@ -41,24 +41,6 @@ func (b *Book) openUndecided(t *ledger.OwnTransfer, e *ledger.BankEntry) {
 	}
 }
 
-func refuseUpgrade() error {
-	return refuse("This region's upgrade is not finished. Upgrade all its nodes.", "本统筹区尚未完成升级，请升级全部节点。")
-}
-
-// fitFormat lets only a confirmation by hand through while a node may run release 0.4.0, in that release's form.
-func (k *booking) fitFormat() error {
-	if k.in.Format >= ledger.FormatCorrections {
-		return nil
-	}
-	if k.c.Kind != ledger.BookConfirm || len(k.c.Entries) > 0 {
-		return refuseUpgrade()
-	}
-	for i, t := range k.c.Transfers {
-		k.c.Transfers[i] = ledger.BankTransfer{Reference: t.Reference, Entries: t.Entries, Version: t.Version}
-	}
-	return nil
-}
-
 // releaseUndecided stops counting an entry that release 0.4.0 has taken for a return.
 func (k *booking) releaseUndecided(e *ledger.BankEntry) {
 	if t := k.transfers[e.Transfer]; t != nil {

@@ -54,7 +54,7 @@ type Member struct {
 	Log    consensus.Log
 	Ledger *ledger.Ledger
 	Sealer federation.Sealer
-	// Ask brings a query to the peer's Answer. The response of an older release is nil.
+	// Ask brings a query to the peer's Answer.
 	Ask    func(ctx context.Context, peer federation.Region, ask *ledger.CenterAsk) (*ledger.CenterTell, error)
 	Now    func() time.Time
 	Audit  func(event string, attrs ...slog.Attr)
@@ -103,7 +103,7 @@ func (m *Member) ask(ctx context.Context, to federation.Region, ask *ledger.Cent
 	case err != nil:
 		return nil, err
 	case tell == nil:
-		return nil, ErrVersion
+		return nil, ErrForm
 	case tell.Refusal != "":
 		return nil, readRefusal(tell.Refusal)
 	default:
@@ -118,8 +118,6 @@ func (m *Member) Answer(
 	tell := new(ledger.CenterTell)
 	var err error
 	switch center, epoch := m.Ledger.InForce().Center(); {
-	case m.Ledger.InForce().Format < ledger.FormatCenter:
-		err = ErrVersion
 	case ask.Kind == askAgent:
 	case ask.Kind == askMarks:
 		tell.Marks, err = m.answerMarks(ctx, from, ask)
@@ -195,9 +193,6 @@ func (m *Member) answerCenter(
 
 // Work does this region's work once. With all, it also repeats the queries that Memory would spare.
 func (m *Member) Work(ctx context.Context, all bool) error {
-	if m.Ledger.InForce().Format < ledger.FormatCenter {
-		return nil
-	}
 	if all {
 		forgetful := *m
 		forgetful.Memory = nil
@@ -214,8 +209,8 @@ func (m *Member) Work(ctx context.Context, all bool) error {
 func (m *Member) Run(ctx context.Context) {
 	for retry := retryFirst; ctx.Err() == nil; {
 		pause := workEvery
-		if in := m.Ledger.InForce(); in.Format < ledger.FormatCenter || in.Directory == nil {
-			pause, retry = retry, min(2*retry, workEvery) // a node that has just started may be about to get both
+		if m.Ledger.InForce().Directory == nil {
+			pause, retry = retry, min(2*retry, workEvery) // a node that has just started may be about to get one
 		} else if err := m.Work(ctx, false); err == nil {
 			retry = retryFirst
 		} else if pause, retry = retry, min(2*retry, workEvery); ctx.Err() == nil {

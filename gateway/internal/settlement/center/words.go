@@ -24,10 +24,7 @@ const (
 )
 
 var errorWords = map[Error][2]string{
-	ErrVersion: {
-		"The region's version does not support the clearing center. Upgrade all its nodes.",
-		"该统筹区版本尚不支持清算中心，请升级其全部节点。",
-	},
+	ErrVersion: {"The region is still converting its stored data. Try again later.", "该统筹区仍在转换存量数据，请稍后重试。"},
 	ErrForm: {
 		"A message about settlements is invalid. Compare the versions and clocks of this region and the center.",
 		"结算报文无效，请核对本统筹区与清算中心的版本和时钟。",
@@ -41,8 +38,8 @@ var errorWords = map[Error][2]string{
 		"清算中心做过还原，须由联盟办公室用 gateway directory alias --center 重新指定。",
 	},
 	ErrMajority: {
-		"The center is waiting for a majority of the members. Check its links, and that the members have upgraded.",
-		"清算中心正在等待过半数成员响应，请检查其链路，并确认各成员已升级。",
+		"The center is waiting for a majority of the members. Check its links.",
+		"清算中心正在等待过半数成员响应，请检查其链路。",
 	},
 	ErrChanged:   {"The settlements have changed in the meantime. Try again.", "结算记录刚有变动，请重试。"},
 	ErrSignature: {"A signature does not verify. Compare the regions' directories.", "签名验证失败，请核对各方的目录。"},

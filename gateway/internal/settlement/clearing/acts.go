@@ -44,20 +44,7 @@ func (c *Clearer) PlanConfirmation(
 		}
 		return found[at], nil
 	}
-	if c.Ledger.InForce().Format >= ledger.FormatCenter {
-		return c.Bank().PlanConfirmation(ctx, find, reference)
-	}
-	return readState(ctx, c, func(v ledger.View) (state.Command, error) {
-		b, err := bank.ReadBook(v, c.Ledger.InForce())
-		var t *ledger.OwnTransfer
-		if err == nil {
-			t, err = find(b)
-		}
-		if err != nil {
-			return nil, err
-		}
-		return c.Bank().MarkRound(t, reference)
-	})
+	return c.Bank().PlanConfirmation(ctx, find, reference)
 }
 
 // PlanVerdict returns the command by which a round that is marked "do not pay" is accepted or rejected.

@@ -27,7 +27,7 @@ type Clearer struct {
 	Log    consensus.Log
 	Ledger *ledger.Ledger
 	Sealer federation.Sealer
-	// Ask brings a query to the peer's Answer. The answer of an older version is empty.
+	// Ask brings a query to the peer's Answer.
 	Ask    func(ctx context.Context, peer federation.Region, ask []byte) ([]byte, error)
 	Now    func() time.Time
 	Audit  func(event string, attrs ...slog.Attr)
@@ -62,9 +62,7 @@ func (c *Clearer) askRegion(
 	switch {
 	case err != nil:
 		return nil, errors.Join(ErrSilent, err)
-	case len(data) == 0:
-		return nil, ErrVersion
-	case record.Decode(data, tell) != nil:
+	case len(data) == 0, record.Decode(data, tell) != nil:
 	case tell.Refusal == "":
 		return tell, nil
 	case Error(tell.Refusal).IsKnown():

@@ -136,7 +136,7 @@ func (c *Clearer) findLateMonths(v ledger.View) ([]ledger.RaiseAlarm, []state.Co
 			})
 		}
 	})
-	if err != nil || c.Ledger.InForce().Format < ledger.FormatRoutine { // an unread round may hold up a month
+	if err != nil { // an unread round may hold up a month
 		cleared = nil
 	}
 	return alarms, cleared, err
@@ -147,7 +147,7 @@ func (c *Clearer) findLateMonths(v ledger.View) ([]ledger.RaiseAlarm, []state.Co
 func (c *Clearer) findBankProblems(v ledger.View) ([]ledger.RaiseAlarm, []state.Command, error) {
 	b, err := bank.ReadBook(v, c.Ledger.InForce())
 	alarms := b.ListAlarms(c.Now())
-	if err != nil || c.Ledger.InForce().Format < ledger.FormatCenter {
+	if err != nil {
 		return slices.DeleteFunc(alarms, func(a ledger.RaiseAlarm) bool {
 			return a.What != ledger.AlarmTransferLate
 		}), nil, err
@@ -190,9 +190,6 @@ func (c *Clearer) RaiseAlarms(ctx context.Context) error {
 		found, unread = c.findProblems(v.Live())
 		return found, nil
 	})
-	if err == nil && !c.rounds().KeepsVerdicts() {
-		return ErrVersion
-	}
 	for i := 0; i < len(commands) && err == nil; i++ {
 		err = c.propose(ctx, commands[i])
 	}

@@ -127,7 +127,7 @@ func (r *Reconciler) countOverdue(ctx context.Context, gauge *prometheus.GaugeVe
 
 func (r *Reconciler) raiseDisputes(ctx context.Context, days []ledger.PairDay) {
 	for _, d := range days {
-		if d.Differences > 0 && r.IsOverdue(&d) && r.Ledger.InForce().Format >= ledger.FormatAlarms {
+		if d.Differences > 0 && r.IsOverdue(&d) {
 			r.raiseDispute(ctx, &d)
 		}
 	}
@@ -170,10 +170,10 @@ func (r *Reconciler) planClosings(large *semaphore.Weighted) []*closing {
 	for _, peer := range r.ListPeers() {
 		c := &closing{pair: pair{Reconciler: r, peer: peer}, last: last, large: large}
 		c.optional = !open[peer] && r.Ledger.InForce().IsClosed(peer)
-		if l := links[string(peer)]; l != nil && l.Recovery != nil && !l.Recovery.DaysListed && r.takesReports(peer) {
+		if l := links[string(peer)]; l != nil && l.Recovery != nil && !l.Recovery.DaysListed && r.isHeard(peer) {
 			c.epoch = l.Out.Epoch
 		}
-		if !history.InRecovery() && !history.IsUnsettled(peer) && (open[peer] || c.epoch != 0 || !r.skipsEmptyDays(peer)) {
+		if !history.InRecovery() && !history.IsUnsettled(peer) && (open[peer] || c.epoch != 0 || peer == r.Self) {
 			plan = append(plan, c)
 		}
 	}
@@ -215,8 +215,8 @@ func (c *closing) closeDays(ctx context.Context) error {
 	return cmp.Or(err, unlisted)
 }
 
-// listDue lists the days to close, the newest first. With an older peer or a core system, these are all days from the
-// first known one, because only a comparison shows that the other side has nothing either.
+// listDue lists the days to close, the newest first. With a core system, these are all days from the first known one,
+// because only a comparison shows that the other side has nothing either.
 func (c *closing) listDue() ([]date.Date, error) {
 	days, err := leader.ReadOwnState(c.Log, c.Ledger, func(v ledger.View) ([]ledger.PairDay, error) {
 		return v.PairDays(c.peer, c.last.AddDays(-DaysMax), c.last)
@@ -226,7 +226,7 @@ func (c *closing) listDue() ([]date.Date, error) {
 		first, known[d.Day] = min(first, d.Day), d
 	}
 	var due []date.Date
-	for day, skipsEmpty := c.last, c.skipsEmptyDays(c.peer); day >= first; day-- {
+	for day, skipsEmpty := c.last, c.peer != c.Self; day >= first; day-- {
 		switch d := known[day]; {
 		case d.Closed != nil, skipsEmpty && !d.Moved && d.Differences == 0:
 		case d.Differences > 0 && d.Compared.Before(c.Ledger.InForce().CoreLoss.LastRepair().Ended):
@@ -257,7 +257,7 @@ func (c *closing) closeDue(ctx context.Context, day date.Date) error {
 		defer c.large.Release(1)
 	}
 	found, err := c.CloseDay(ctx, c.peer, day)
-	if err == nil && len(found) > 0 && c.takesReports(c.peer) {
+	if err == nil && len(found) > 0 {
 		_, err = c.askThere(ctx, &ledger.DayAsk{Day: day, Differs: true})
 	}
 	return err

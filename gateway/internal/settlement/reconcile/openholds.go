@@ -20,7 +20,7 @@ var errTooManyOrphans = errors.New("reconcile: more forgotten holds remain; the 
 // compareOpenHolds raises an alarm for each forgotten hold. A failure does not keep the day open, because the next
 // comparison reads the whole list again.
 func (r *Reconciler) compareOpenHolds(ctx context.Context, job *leader.Job) {
-	if in := r.Ledger.InForce(); in.Format < ledger.FormatAlarms || in.History.InRecovery() {
+	if r.Ledger.InForce().History.InRecovery() {
 		return // a recovery compares the holds itself
 	}
 	raised := 0

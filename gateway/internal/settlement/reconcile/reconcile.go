@@ -103,9 +103,7 @@ func (p *pair) askThere(ctx context.Context, ask *ledger.DayAsk) (*ledger.DayTel
 	switch p.proof = proof; {
 	case err != nil:
 		return nil, errors.Join(ErrSilent, err)
-	case len(data) == 0:
-		return nil, ErrOldPeer
-	case record.Decode(data, tell) != nil || slices.ContainsFunc(tell.Sides, p.isMalformed) ||
+	case len(data) == 0, record.Decode(data, tell) != nil || slices.ContainsFunc(tell.Sides, p.isMalformed) ||
 		slices.ContainsFunc(tell.Movements, func(m ledger.PairMovement) bool { return !m.IsValid(p.Self, p.peer) }):
 		return nil, ErrForm
 	case tell.Refusal != "":

@@ -1,7 +1,7 @@
 package reconcile
 
-// This file tells a region about days in which only its peer knows of movements. Regions of protocol 5 do not close
-// empty days, so the region that has lost a movement would otherwise never compare that day.
+// This file tells a region about days in which only its peer knows of movements. Regions do not close empty days,
+// so the region that has lost a movement would otherwise never compare that day.
 
 import (
 	"context"
@@ -13,19 +13,9 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// skipsEmptyDays reports whether a peer's days are closed only if they have movements. A peer that this leader has
-// not heard yet cannot sign anything, so nothing is lost by leaving its empty days until it is heard.
-func (r *Reconciler) skipsEmptyDays(peer federation.Region) bool {
-	if peer == r.Self || r.Ledger.InForce().Format < ledger.FormatInbox {
-		return false
-	}
-	protocol := r.Protocol(peer)
-	return protocol == 0 || protocol >= federation.ProtocolInbox
-}
-
-// takesReports reports whether a peer understands the queries of this file.
-func (r *Reconciler) takesReports(peer federation.Region) bool {
-	return r.skipsEmptyDays(peer) && r.Protocol(peer) != 0
+// isHeard reports whether this leader has heard a peer.
+func (r *Reconciler) isHeard(peer federation.Region) bool {
+	return peer != r.Self && r.Protocol(peer) != 0
 }
 
 // fetchDays opens the peer's days that this region may have lost. It runs once after each restart of the link. The
@@ -67,8 +57,6 @@ func (p *pair) answerDiffers(ctx context.Context, day date.Date) error {
 		return ErrNotOver
 	case day < today.AddDays(-DaysMax-1):
 		return ErrForm
-	case p.Ledger.InForce().Format < ledger.FormatInbox:
-		return nil // this region still compares every day
 	}
 	d, err := leader.ReadState(ctx, p.Log, p.Ledger, func(v ledger.View) (ledger.PairDay, error) {
 		return v.PairDay(p.peer, day)

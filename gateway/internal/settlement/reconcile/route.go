@@ -1,7 +1,7 @@
 package reconcile
 
 // This file decides whether the clearing center or a round clears a day. The signed text names the center only if both
-// regions offer it, so a pair with an older release, an older directory or an older agent stays with the rounds (R-39).
+// regions offer it, so a pair with an older directory or an agent that is not ready stays with the rounds (R-39).
 
 import (
 	"cmp"
@@ -22,7 +22,7 @@ type route struct {
 
 func (p *pair) readRoute(ctx context.Context, day date.Date) (route, error) {
 	in := p.Ledger.InForce()
-	if in.Format < ledger.FormatCenter || !day.Valid() {
+	if !day.Valid() {
 		return route{}, nil
 	}
 	return leader.ReadState(ctx, p.Log, p.Ledger, func(v ledger.View) (route, error) {
@@ -35,21 +35,18 @@ func (p *pair) readRoute(ctx context.Context, day date.Date) (route, error) {
 	})
 }
 
-// chooseRoute takes the peer's response about a day whose chains agree.
-func (p *pair) chooseRoute(ctx context.Context, day date.Date, theirs *ledger.DayTell) (dayForm, error) {
+// chooseRoute takes the peer's response about a day whose chains agree, and reports whether the center clears it.
+func (p *pair) chooseRoute(ctx context.Context, day date.Date, theirs *ledger.DayTell) (bool, error) {
 	r, err := p.readRoute(ctx, day)
 	if err == nil && theirs.Head != nil {
 		_, err = p.compareHead(ctx, theirs.Head)
 	}
-	return dayForm{chained: true, viaCenter: r.bound || r.offered && theirs.ViaCenter}, err
+	return r.bound || r.offered && theirs.ViaCenter, err
 }
 
 // bindRoute runs before this region's signature for the center leaves it. Otherwise the peer could keep that signature,
 // close the day for a round, and deposit it later.
-func (p *pair) bindRoute(ctx context.Context, day date.Date, form dayForm) error {
-	if !form.viaCenter {
-		return nil
-	}
+func (p *pair) bindRoute(ctx context.Context, day date.Date) error {
 	return p.propose(ctx, &ledger.RouteDay{Peer: p.peer, Day: day})
 }
 

@@ -54,8 +54,6 @@ func (c *Chains) store(key pairDay, chain ledger.DayChain) {
 	c.days[key] = chain
 }
 
-func (r *Reconciler) signsChains() bool { return r.Ledger.InForce().Format >= ledger.FormatAlarms }
-
 // extendChain hashes the next page of a day. It returns ErrHashing while pages are left.
 func (p *pair) extendChain(ctx context.Context, day date.Date) (ledger.DayChain, error) {
 	key := pairDay{p.peer, day}
@@ -74,38 +72,34 @@ func (p *pair) extendChain(ctx context.Context, day date.Date) (ledger.DayChain,
 	return chain, nil
 }
 
-// dayForm is what the signed text of a day has besides its totals.
-type dayForm struct{ chained, viaCenter bool }
-
-// compareChains has both regions hash a day. It returns the form that both can sign, or ErrDigest.
-func (p *pair) compareChains(ctx context.Context, day date.Date) (dayForm, error) {
-	var none dayForm
+// compareChains has both regions hash a day. It reports whether they sign it for the center, or returns ErrDigest.
+func (p *pair) compareChains(ctx context.Context, day date.Date) (bool, error) {
 	head, err := p.compareHead(ctx, nil)
 	if err != nil {
-		return none, err
+		return false, err
 	}
 	job := p.beginJob()
 	defer job.End()
-	for job.Rate = chainRate; p.signsChains() && ctx.Err() == nil; {
+	for job.Rate = chainRate; ctx.Err() == nil; {
 		ours, err := p.extendChain(ctx, day)
 		if err != nil && !errors.Is(err, ErrHashing) {
-			return none, err
+			return false, err
 		}
 		theirs, failed := p.askThere(ctx, &ledger.DayAsk{Day: day, Chain: true, Head: head})
 		switch {
 		case failed != nil && !errors.Is(failed, ErrHashing):
-			return none, failed
+			return false, failed
 		case failed == nil && len(theirs.Chain) == 0:
-			return none, nil
+			return false, ErrDowngrade
 		case failed != nil || err != nil:
 			_ = job.Yield(ctx, chainPage) // The loop checks the context.
 		case !bytes.Equal(theirs.Chain, ours.Digest[:]):
-			return none, ErrDigest
+			return false, ErrDigest
 		default:
 			return p.chooseRoute(ctx, day, theirs)
 		}
 	}
-	return none, ctx.Err()
+	return false, ctx.Err()
 }
 
 // CloseDay compares a day that is over, and closes it in both regions unless it returns differences.
@@ -121,16 +115,16 @@ func (r *Reconciler) CloseDay(
 	ctx, cancel := context.WithTimeout(ctx, runMax)
 	defer cancel()
 	p := &pair{Reconciler: r, peer: peer}
-	form, err := p.compareChains(ctx, day)
+	viaCenter, err := p.compareChains(ctx, day)
 	if errors.Is(err, ErrDigest) {
 		return p.findHidden(ctx, day)
 	}
 	if err != nil {
 		return nil, err
 	}
-	closing, err := p.signDay(ctx, day, form)
-	if err == nil {
-		err = p.bindRoute(ctx, day, form)
+	closing, err := p.signDay(ctx, day, viaCenter)
+	if err == nil && viaCenter {
+		err = p.bindRoute(ctx, day)
 	}
 	if err != nil {
 		return nil, err
@@ -151,11 +145,7 @@ func (p *pair) findHidden(ctx context.Context, day date.Date) ([]ledger.DayDiffe
 	return found, p.keepReport(ctx, p.peer, day, found)
 }
 
-// answerChain gives no chain before this region's upgrade is complete, like a region of release 0.2.0.
 func (p *pair) answerChain(ctx context.Context, ask *ledger.DayAsk) (*ledger.DayTell, error) {
-	if !p.signsChains() {
-		return new(ledger.DayTell), nil
-	}
 	chain, err := p.extendChain(ctx, ask.Day)
 	if err != nil {
 		return nil, err
@@ -166,13 +156,15 @@ func (p *pair) answerChain(ctx context.Context, ask *ledger.DayAsk) (*ledger.Day
 }
 
 func (p *pair) answerClose(ctx context.Context, day date.Date, theirs *ledger.ClosedDay) (*ledger.DayTell, error) {
-	form := dayForm{len(theirs.Chain) > 0 && p.signsChains(), theirs.ViaCenter}
-	if form.viaCenter {
-		if r, err := p.readRoute(ctx, day); err != nil || !form.chained || !r.bound && !r.ready {
+	if len(theirs.Chain) == 0 {
+		return nil, ErrDowngrade
+	}
+	if theirs.ViaCenter {
+		if r, err := p.readRoute(ctx, day); err != nil || !r.bound && !r.ready {
 			return nil, cmp.Or(err, error(ErrChanged))
 		}
 	}
-	closing, err := p.signDay(ctx, day, form)
+	closing, err := p.signDay(ctx, day, theirs.ViaCenter)
 	if err != nil {
 		return nil, err
 	}
@@ -184,30 +176,18 @@ func (p *pair) answerClose(ctx context.Context, day date.Date, theirs *ledger.Cl
 }
 
 // signDay signs the day as this region has it: never what a peer hands in.
-func (p *pair) signDay(ctx context.Context, day date.Date, form dayForm) (*ledger.CloseDay, error) {
+func (p *pair) signDay(ctx context.Context, day date.Date, viaCenter bool) (*ledger.CloseDay, error) {
 	if !day.Valid() || day >= date.Of(p.Now()) {
 		return nil, ErrNotOver
 	}
-	c := &ledger.CloseDay{Closed: ledger.ClosedDay{A: min(p.Self, p.peer), B: max(p.Self, p.peer), Day: day}}
-	c.Closed.ViaCenter = form.viaCenter
-	var err error
-	if form.chained {
-		var chain ledger.DayChain
-		chain, err = p.extendChain(ctx, day)
-		c.Closed.Sum, c.Closed.Chain, c.Revision = chain.Sum, chain.Digest[:], &chain.Revision
-	} else {
-		err = p.readState(ctx, func(v ledger.View) error {
-			if v.SignsChains(p.peer) {
-				return ErrDowngrade
-			}
-			var failed error
-			c.Closed.Sum, failed = v.SumDay(p.peer, day, "")
-			return failed
-		})
-	}
+	chain, err := p.extendChain(ctx, day)
 	if err != nil {
 		return nil, err
 	}
+	c := &ledger.CloseDay{Revision: &chain.Revision, Closed: ledger.ClosedDay{
+		A: min(p.Self, p.peer), B: max(p.Self, p.peer), Day: day, Sum: chain.Sum, Chain: chain.Digest[:],
+		ViaCenter: viaCenter,
+	}}
 	return c, c.Closed.Sign(p.Self, p.Sealer, p.Now())
 }
 

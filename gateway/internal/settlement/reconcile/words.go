@@ -22,10 +22,10 @@ const (
 )
 
 var errorWords = map[Error][2]string{
-	ErrUpgrading: {"This region's upgrade is not finished. Upgrade all its nodes.", "本统筹区尚未完成升级，请升级全部节点。"},
+	ErrUpgrading: {"This region is still converting its stored data. Try again later.", "本统筹区仍在转换存量数据，请稍后重试。"},
 	ErrOldPeer: {
-		"The peer's version does not support reconciliation. The day stays open until the peer has upgraded.",
-		"对方版本尚不支持对账，待其完成升级后方可关账。",
+		"The peer is still converting its stored data. The day stays open until it has finished.",
+		"对方仍在转换存量数据，待其完成后方可关账。",
 	},
 	ErrSilent: {
 		"The peer does not respond. Check the link with gateway links list.",
@@ -48,8 +48,8 @@ var errorWords = map[Error][2]string{
 		"双方的业务日摘要不一致，请重试，仍不一致则核对双方流水。",
 	},
 	ErrDowngrade: {
-		"A region that has signed days with the newer digest now uses the older one. Finish its upgrade.",
-		"一方此前已使用新版摘要签署业务日，现改用旧版摘要，请先完成其升级。",
+		"The peer signs days without their digest. It must finish its upgrade.",
+		"对方签署业务日时未附摘要，须先完成升级。",
 	},
 	ErrRemoved: {
 		"The directory no longer lists this pair. Ask the federation authority to list it again as a closed pair.",

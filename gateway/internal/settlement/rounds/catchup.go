@@ -89,7 +89,7 @@ func (c *Clearer) catchUp(ctx context.Context, eager bool, isChosen func(federat
 	at := slices.Index(peers, pledge.Organizer)
 	over := at >= 0 && absent[pledge.Organizer] == nil && c.isGivenUp(&pledge, tells[at].Pledged)
 	waited := c.Now().Sub(pledge.At)
-	lapsed := c.KeepsVerdicts() && waited > pledgeMax || pledge.Net != nil && waited > netPledgeMax
+	lapsed := waited > pledgeMax || pledge.Net != nil && waited > netPledgeMax
 	switch {
 	case pledge.Organizer == c.Self && pledge.Net != nil && !eager && waited < signWithin: // an operator's run is at work
 	case pledge.Organizer == c.Self:
@@ -132,7 +132,7 @@ func (c *Clearer) exchangeWithEach(
 }
 
 // listHeads describes the rounds that this region shares with a peer. Only payable rounds are among the heads,
-// because a peer of release 0.2.0 would pay any round that it is given.
+// because a peer would pay each of them.
 func (c *Clearer) listHeads(rounds []*storedRound, peer federation.Region) *ledger.ClearingTell {
 	tell, most := new(ledger.ClearingTell), headsMax
 	if c.isNetPeer(peer) {
@@ -218,11 +218,11 @@ func (c *Clearer) auditRefusal(peer federation.Region, why Error, id string) {
 func (c *Clearer) exchangeRound(ctx context.Context, peer federation.Region, id string, here, there roundSide) error {
 	var err error
 	switch {
-	case here.head.ID == "" && (!there.stopped || c.KeepsVerdicts()):
+	case here.head.ID == "":
 		err = c.copyRound(ctx, id, peer, c.Self)
 	case there.head.ID == "" && !here.stopped:
 		err = c.copyRound(ctx, id, c.Self, peer)
-	case here.head.ID == "" || there.head.ID == "":
+	case there.head.ID == "":
 		return nil
 	case here.stopped && !there.stopped && c.isNetPeer(peer): // that peer may not ask for a long time
 		_, err = c.Ask(ctx, peer, &ledger.ClearingAsk{Stop: &ledger.RoundHead{ID: id}})
@@ -262,7 +262,7 @@ func (c *Clearer) handOver(ctx context.Context, to federation.Region, r *ledger.
 // disputeRound stops the payment of a round that another party will not pay, since its transfers are netted over all.
 func (c *Clearer) disputeRound(ctx context.Context, by federation.Region, id string) error {
 	r, err := c.readRound(ctx, by, id)
-	if err != nil || r.verdict.Why != "" && !r.verdict.TakesObjection(c.Ledger.InForce().Format) || !c.KeepsVerdicts() {
+	if err != nil || r.verdict.Why != "" && !r.verdict.TakesObjection(c.Ledger.InForce().Format) {
 		return err
 	}
 	verdict := ledger.RoundVerdict{Why: ledger.RoundDisputed, By: by}

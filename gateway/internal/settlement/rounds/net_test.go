@@ -485,7 +485,7 @@ func TestOlderPartyIsClearedInLineRounds(t *testing.T) {
 					old := ledger.ClearingAsk{Offer: d.Offer, Sign: d.Sign, Drop: d.Drop, Keep: d.Keep, Fetch: d.Fetch}
 					if d.To == chengdu && (len(record.Encode(&old)) != len(record.Encode(d.ClearingAsk)) ||
 						d.Sign != nil && d.Sign.Net != nil) {
-						t.Errorf("an older region is asked %+v", d.ClearingAsk)
+						t.Errorf("a region without an inbox is asked %+v", d.ClearingAsk)
 					}
 				})
 				for _, at := range []federation.Region{organizer, fuzhou} {

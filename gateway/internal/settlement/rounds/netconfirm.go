@@ -228,15 +228,10 @@ func (c *Clearer) suspectOrganizer(ctx context.Context, r *ledger.Round, absent 
 // passConfirmations gives a round's confirmations to another party, which may respond that it will not pay it.
 // A warning goes first, so that the last confirmation does not make the round payable there.
 func (c *Clearer) passConfirmations(ctx context.Context, to federation.Region, r *storedRound) error {
-	object := func() error {
-		if !r.isOpposed() {
-			return nil
+	if r.isOpposed() {
+		if _, err := c.Ask(ctx, to, &ledger.ClearingAsk{Stop: &ledger.RoundHead{ID: r.ID}}); err != nil {
+			return err
 		}
-		_, err := c.Ask(ctx, to, &ledger.ClearingAsk{Stop: &ledger.RoundHead{ID: r.ID}})
-		return err
-	}
-	if err := object(); err != nil {
-		return err
 	}
 	stopped := false
 	for first := 0; first < len(r.Signatures); first += signaturePage {
@@ -250,7 +245,7 @@ func (c *Clearer) passConfirmations(ctx context.Context, to federation.Region, r
 	if stopped {
 		return c.disputeRound(ctx, to, r.ID)
 	}
-	return object() // release 0.3.0 takes an objection only to a complete round
+	return nil
 }
 
 // cutPage returns one page of a list. Pages count from 1, and any other page is empty.

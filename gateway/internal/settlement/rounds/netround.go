@@ -24,9 +24,8 @@ const (
 
 // isNetPeer reports whether the lines with a region are cleared in net rounds.
 func (c *Clearer) isNetPeer(peer federation.Region) bool {
-	f := c.Ledger.InForce()
-	return f.Format >= ledger.FormatInbox && f.Directory != nil && f.Directory.HasInbox(c.Self) &&
-		f.Directory.HasInbox(peer)
+	dir := c.Ledger.InForce().Directory
+	return dir != nil && dir.HasInbox(c.Self) && dir.HasInbox(peer)
 }
 
 // findAgent returns the agent of a region's province, or nothing. An agent must be in that province and have an inbox.

@@ -193,9 +193,6 @@ func (r *storedRound) hasParty(region federation.Region) bool {
 	return r.FindPosition(region) != nil || r.Net == nil && slices.Contains(r.ListParties(), region)
 }
 
-// KeepsVerdicts reports whether the data format in force stores verdicts and alarms.
-func (c *Clearer) KeepsVerdicts() bool { return c.Ledger.InForce().Format >= ledger.FormatAlarms }
-
 // visitMonth visits the rounds whose ids begin with prefix.
 func visitMonth(v ledger.View, prefix string, visit func(*storedRound)) error {
 	return v.JudgedRounds(prefix, func(r *ledger.Round, verdict ledger.RoundVerdict) error {
@@ -296,7 +293,7 @@ func (c *Clearer) admitRound(ctx context.Context, from federation.Region, r *led
 		return false, err
 	case trusted:
 		return c.storeRound(ctx, &ledger.KeepRound{Round: *r})
-	case !c.KeepsVerdicts() || r.Month < c.FindLastMonth().AddDays(-31*monthsMax):
+	case r.Month < c.FindLastMonth().AddDays(-31*monthsMax):
 		return false, ErrSignature
 	}
 	verdict := ledger.RoundVerdict{Why: ledger.RoundUnverified, By: from}

@@ -29,7 +29,7 @@ const (
 )
 
 var errorWords = map[Error][2]string{
-	ErrVersion: {"The region's version does not support clearing. Upgrade all its nodes.", "该统筹区版本尚不支持清算，请升级其全部节点。"},
+	ErrVersion: {"The region is still converting its stored data. Try again later.", "该统筹区仍在转换存量数据，请稍后重试。"},
 	ErrSilent: {
 		"The region does not respond. Check the link with gateway links list.",
 		"该统筹区未应答，请用 gateway links list 检查链路。",

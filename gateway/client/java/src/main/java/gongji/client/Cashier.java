@@ -56,7 +56,7 @@ record Cashier(Client client, String requestId, PaymentRequest bill) {
         problem.map(Problem::detail).orElse(null), problem.map(Problem::detailZh).orElse(null), null, cause);
   }
 
-  private static Optional<Problem> problemOf(GatewayException e) {
+  static Optional<Problem> problemOf(@Nullable GatewayException e) {
     if (e instanceof GatewayException.UnknownOutcome unknown) {
       return unknown.problem();
     }
