@@ -136,7 +136,7 @@ type Payment struct {
 
 	// Recovered marks a payment that was rebuilt or changed after a restore. Fields of its request may be empty.
 	Recovered bool `json:"recovered,omitempty"`
-	// InsuredYear is the year that a premium is for. It is 0 for other purposes, and if an earlier release has stored none.
+	// InsuredYear is the year that a premium is for. It is 0 for other purposes, and in records of earlier releases.
 	InsuredYear int `json:"insured_year,omitempty"`
 }
 

@@ -171,7 +171,7 @@ func TestLateReleaseKeepsTheStop(t *testing.T) {
 	})
 }
 
-// The holds are from format 15. The address leads to a system without any of the region's holds, which gets one release.
+// The holds are from format 15. The address leads to a system without any of them, which gets one release.
 func TestReleaseProvesNoSystem(t *testing.T) {
 	withRealCore(t, adaptertest.SimOptions{NoRecovery: true}, ledger.FormatBills-1, 1, func(w *world, _ *realCore) {
 		other, _ := w.backUp()
