@@ -335,6 +335,7 @@ func TestDebtsAreClearedOnce(t *testing.T) {
 // TestPlatformRecordsResponses (I-8) shows that the responses and refusals that a client receives reach the check.
 func TestPlatformRecordsResponses(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Gongji-Call", r.Header.Get("Gongji-Call"))
 		if r.Method == http.MethodPost {
 			w.WriteHeader(http.StatusUnprocessableEntity)
 			_, _ = fmt.Fprint(w, `{"code":"no_grant","outcome":"none"}`)

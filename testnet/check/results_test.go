@@ -66,7 +66,8 @@ func TestResultsStayTrue(t *testing.T) {
 
 // dialResult returns a platform whose region responds to everything with one final result.
 func (c *cleared) dialResult(result string) *check.Platform {
-	region := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	region := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Gongji-Call", r.Header.Get("Gongji-Call"))
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = fmt.Fprintf(w, `{"request_id":"first","result":%q,"final":true}`, result)
 	}))

@@ -35,6 +35,7 @@ func (g *mockGateway) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (g *mockGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Gongji-Call", r.Header.Get("Gongji-Call"))
 	if r.Method == http.MethodGet { // opens a connection
 		writeJSON(w, client.Commitment{Version: "1"})
 		return
