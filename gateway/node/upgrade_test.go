@@ -99,10 +99,11 @@ func TestUpgradeOfAnOlderRegion(t *testing.T) {
 	p.awaitReason("start " + lost + " without")
 	until(t, "a node leads", func() bool { return leader.IsKnown(p.node.Log()) })
 	const address = `{"platform":"a","url":"https://a.example/"}`
-	if status, body := p.callAs(new(member), http.MethodPost, "/admin/v1/notices/withdraw", address); status != 503 {
+	status, body := p.callAs(nil, http.MethodPost, "/admin/v1/notices/withdraw", address)
+	if status != http.StatusServiceUnavailable {
 		t.Errorf("a change at the older format: %d %s", status, body)
 	}
-	if status, body := p.askAdmin(http.MethodGet, "/admin/v1/platforms"); status != http.StatusServiceUnavailable {
+	if status, body = p.askAdmin(http.MethodGet, "/admin/v1/platforms"); status != http.StatusServiceUnavailable {
 		t.Errorf("an operator's query at the older format: %d %s", status, body)
 	}
 	brief, cancel := context.WithTimeout(t.Context(), time.Second) // The request waits for a leader that serves.
