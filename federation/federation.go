@@ -39,11 +39,6 @@ const (
 // Version is the newest parcel format that this program supports.
 const Version = 1
 
-// ProtocolLaneSecrets is the first protocol version in which a region can also decrypt parcels whose content key is
-// derived from a wrapped secret that several parcels share. The parcel format is the same, and only the Sealer
-// distinguishes the two cases.
-const ProtocolLaneSecrets = 2
-
 // ProtocolPremiums is the first protocol version in which a region also maintains the register of its residents'
 // premiums, and understands the messages about it.
 const ProtocolPremiums = 3
@@ -53,7 +48,8 @@ const ProtocolPremiums = 3
 const ProtocolWallet = 4
 
 // ProtocolInbox is the first protocol version in which a region can read an inbox, closes only days with movements, and
-// clears by net positions. A member with this protocol in the directory does read its inbox.
+// clears by net positions. A member with this protocol in the directory does read its inbox. The gateway
+// speaks only this version. The lower ones remain in directories, and in stored links and tickets.
 const ProtocolInbox = 5
 
 // Suite identifies the algorithms of a parcel, and is part of the signed data. They are SM2 with SM3 for signatures,

@@ -142,9 +142,9 @@ func protocolChanges(before, after federation.Member) []Line {
 		after.Code, before.Protocol, after.Protocol)}
 	switch inbox := federation.InboxPrefix + string(after.Code); {
 	case after.HasInbox() && !before.HasInbox():
-		out = append(out, line("%s: before you publish, all its nodes must run release 0.3.0 or later with effects "+
-			"version 8, and its inbox %s and ACLs must exist. Otherwise its peers reject its messages",
-			"%s：发布前，其全部节点须运行 0.3.0 或更新版本且效果版本为 8，收件箱 %s 及 ACL 须已创建，否则对端将拒收其消息",
+		out = append(out, line("%s: before you publish, all its nodes must have finished their upgrade, and its "+
+			"inbox %s and ACLs must exist. Otherwise its peers reject its messages",
+			"%s：发布前，其全部节点须已完成升级，收件箱 %s 及 ACL 须已创建，否则对端将拒收其消息",
 			after.Code, inbox))
 	case before.HasInbox() && !after.HasInbox():
 		out = append(out, line("%s: no longer reads %s. Before you publish, it and its peers must run gateway kafka "+

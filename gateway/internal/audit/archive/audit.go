@@ -93,7 +93,7 @@ func (s *auditSeries) fileOf(first uint64, last *auditlog.Entry) *file {
 	return &file{
 		name: auditName(first), mode: 0o600, number: last.Number, closed: last.Line.At, whole: true,
 		write: func(_ context.Context, out io.Writer) error {
-			content := newContentWriter(out, s.isCompressing())
+			content := newContentWriter(out)
 			return errors.Join(write(content), content.endMember())
 		},
 		isGood: func(in io.Reader) (bool, error) {

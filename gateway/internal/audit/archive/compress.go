@@ -1,8 +1,8 @@
 package archive
 
 // This file compresses evidence and audit files. A compressed file is a series of independent gzip members, so zcat
-// reads all of it, and an index leads to one member. Digests cover the content, never the compressed bytes. Readers
-// recognize both forms by their first bytes, so a file has the same name on every node.
+// reads all of it, and an index leads to one member. Digests cover the content, never the compressed bytes. Earlier
+// releases have left uncompressed files under the same names. Readers recognize both forms by their first bytes.
 
 import (
 	"bufio"
@@ -14,7 +14,6 @@ import (
 	"github.com/klauspost/compress/flate"
 	"github.com/klauspost/compress/gzip"
 
-	"gongji/gateway/internal/fsm/ledger"
 	"gongji/internal/bilingual"
 )
 
@@ -42,38 +41,24 @@ func (c *countingWriter) Write(p []byte) (int, error) {
 	return c.out.Write(p)
 }
 
-// contentWriter writes a file in either form. One write is never split between two members.
+// contentWriter writes a file in compressed form. One write is never split between two members.
 type contentWriter struct {
 	file    countingWriter
-	members *gzip.Writer // nil for a file that is not compressed
-	begin   uint64       // of the current member
-	filled  uint64       // bytes of its content
+	members *gzip.Writer
+	begin   uint64 // of the current member
+	filled  uint64 // bytes of its content
 }
 
-// isCompressing reports whether new files are compressed. Before FormatHistory, a node that copies a file may run a
-// release that cannot read that form.
-func (d *Deps) isCompressing() bool { return d.Ledger.InForce().Format >= ledger.FormatHistory }
-
-func newContentWriter(out io.Writer, compressed bool) *contentWriter {
+func newContentWriter(out io.Writer) *contentWriter {
 	w := &contentWriter{file: countingWriter{out: out}}
-	if compressed {
-		w.members, _ = gzip.NewWriterLevel(&w.file, compressionLevel) // the level is valid
-	}
+	w.members, _ = gzip.NewWriterLevel(&w.file, compressionLevel) // the level is valid
 	return w
 }
 
 // position returns the position of the next write.
-func (w *contentWriter) position() uint64 {
-	if w.members == nil {
-		return w.file.size
-	}
-	return w.begin<<memberBits | w.filled
-}
+func (w *contentWriter) position() uint64 { return w.begin<<memberBits | w.filled }
 
 func (w *contentWriter) Write(p []byte) (int, error) {
-	if w.members == nil {
-		return w.file.Write(p)
-	}
 	n, err := w.members.Write(p)
 	if w.filled += uint64(len(p)); err == nil && w.filled >= memberBytes {
 		err = w.endMember()

@@ -101,12 +101,6 @@ func (s *evidenceSeries) dropOldSalts(ctx context.Context) error {
 
 func (s *evidenceSeries) isOld(a *ledger.ArchiveRecord) bool { return s.Now().Sub(a.Cut) > s.Keep }
 
-// dropsEarly reports whether evidence may leave the state before Keep. Nodes of older formats would lose its salts, and
-// would not return it to a peer that was restored.
-func (s *evidenceSeries) dropsEarly() bool {
-	return s.Early && s.Ledger.InForce().Format >= ledger.FormatHistory
-}
-
 // readNewest returns the newest archive, with number 0 before the first, and whether the next one is due: when the day
 // of the last cut is over, or enough messages have come since.
 func (s *evidenceSeries) readNewest() (*ledger.ArchiveRecord, bool, error) {
@@ -156,7 +150,7 @@ func (s *evidenceSeries) writeLines(
 	if err != nil {
 		return 0, hashSum{}, err
 	}
-	w, err := newEvidenceWriter(newContentWriter(out, s.isCompressing()), s.Sealer.Hash, s.Region, a.No, previous.Digest)
+	w, err := newEvidenceWriter(newContentWriter(out), s.Sealer.Hash, s.Region, a.No, previous.Digest)
 	var cursor ledger.ArchiveCursor
 	job := leader.BeginJob(s.Log, "archiving of evidence", "证据归档")
 	defer job.End()
@@ -207,7 +201,7 @@ func (s *evidenceSeries) visitFiles(v ledger.View, behind uint64, visit func(*fi
 func (s *evidenceSeries) fileOf(a *ledger.ArchiveRecord) *file {
 	return &file{
 		name: EvidenceName(a.No), mode: evidenceMode, number: a.No, closed: a.Cut, whole: !a.Gone && !a.Dropping,
-		gone: a.Gone, checked: !s.isOld(a), early: s.dropsEarly() && s.Now().Sub(a.Cut) >= s.KeepEarly,
+		gone: a.Gone, checked: !s.isOld(a), early: s.Early && s.Now().Sub(a.Cut) >= s.KeepEarly,
 		write: func(ctx context.Context, out io.Writer) error {
 			_, digest, err := s.writeLines(ctx, out, a)
 			if err != nil || digest == a.Digest {
@@ -290,5 +284,5 @@ func (s *evidenceSeries) confirm(through uint64) state.Command {
 }
 
 func (s *evidenceSeries) drop(number uint64, need int) state.Command {
-	return &ledger.DropArchive{No: number, Need: need, KeepSalts: s.dropsEarly()}
+	return &ledger.DropArchive{No: number, Need: need, KeepSalts: s.Early}
 }

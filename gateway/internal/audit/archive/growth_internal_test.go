@@ -25,16 +25,16 @@ func TestRequestGrowth(t *testing.T) {
 		},
 	}
 	var out bytes.Buffer
-	w, err := newEvidenceWriter(newContentWriter(&out, false), emm.New().Sum, "310000", 1, [32]byte{})
+	w, err := newEvidenceWriter(newContentWriter(&out), emm.New().Sum, "310000", 1, [32]byte{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	head := out.Len()
+	head := w.out.filled
 	err = w.addItem(&ledger.ArchiveItem{Peer: "310000", Epoch: 1, Number: 1, SignedRequest: a})
 	if err != nil {
 		t.Fatal(err)
 	}
-	state, line := len(record.Encode(a)), out.Len()-head
+	state, line := len(record.Encode(a)), w.out.filled-head
 	if _, _, err = w.writeEnd(); err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +42,7 @@ func TestRequestGrowth(t *testing.T) {
 	if err != nil || !bytes.Equal(index, w.index.encodeIndex(w.out.file.size)) {
 		t.Errorf("the index made while writing is not the one of the file: %v", err)
 	}
-	t.Logf("a request: %d bytes in the state until it is archived, %d in the archive", state, line)
+	t.Logf("a request: %d bytes in the state until it is archived, %d in the archive before compression", state, line)
 	if state > 512 || line > 1024 {
 		t.Errorf("%d bytes in the state, %d in the archive", state, line)
 	}

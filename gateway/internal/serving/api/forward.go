@@ -4,7 +4,7 @@ package api
 //
 // A request: frame version, method, target, the four signing headers, in version 2 the digest and the subject of the
 // client's certificate, body. An answer: frame version, status, flags, problem code, content type, body. All texts
-// stand behind their length. A request without a certificate goes as version 1, which older nodes know.
+// stand behind their length. A request without a certificate goes as version 1.
 
 import (
 	"bytes"
@@ -28,10 +28,10 @@ const (
 const (
 	flagReplay     = 1
 	flagRetryAfter = 2
-	flagSigned     = 4   // key, time and signature stand behind the body
-	flagDeclined   = 8   // older nodes pass over it
-	flagLogged     = 64  // older nodes ignore it
-	flagChange     = 128 // hindranceChange; older nodes ignore it
+	flagSigned     = 4 // key, time and signature stand behind the body
+	flagDeclined   = 8
+	flagLogged     = 64
+	flagChange     = 128 // hindranceChange
 )
 
 // Bounds of the texts in a frame.

@@ -106,12 +106,8 @@ func (t *term) countOpenItems() (map[openKey]openCount, error) {
 	return open, err
 }
 
-// countOpenAlarms updates the number of open alarms of each kind. It leaves counts empty while the data format stores
-// no alarms, so that the alert rules can tell that from zero.
+// countOpenAlarms updates the number of open alarms of each kind.
 func (t *term) countOpenAlarms(counts map[string]int) error {
-	if t.s.Ledger.InForce().Format < ledger.FormatAlarms {
-		return nil
-	}
 	for _, what := range slices.AppendSeq(alarmkind.Names(), maps.Keys(counts)) {
 		if alarmkind.Find(what).Money {
 			counts[what] = 0

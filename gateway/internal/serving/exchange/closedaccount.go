@@ -32,9 +32,6 @@ func (t *term) awaitAccount(ctx context.Context, since time.Time) context.Contex
 // keepUnreturned opens a suspense item if a call frees held money that the account no longer takes. The item is written
 // before the call's result, so the call is retried until both are in the log.
 func (t *term) keepUnreturned(hold string, call coreCall) coreCall {
-	if t.s.Ledger.InForce().Format < ledger.FormatRoutine {
-		return call
-	}
 	return func(ctx context.Context) (state.Command, error) {
 		ctx, unreturned := adapters.WithUnreturned(ctx)
 		result, err := call(ctx)

@@ -277,11 +277,6 @@ func (t *term) callForHold(ctx context.Context, h *ledger.HoldRecord, who person
 	}
 	if refusal, ok := errors.AsType[*adapters.RefusedError](err); ok {
 		result.Refused = string(refusal.Reason)
-		if refusal.Reason == adapters.ReasonUnknownPerson && t.s.Ledger.InForce().Format < ledger.FormatRoutine {
-			// In older data formats, an unknown person would end the grant. ReasonIdentity declines the hold with the same code,
-			// but keeps the grant.
-			result.Refused = string(adapters.ReasonIdentity)
-		}
 		// A release is rejected if the money was already captured, and the log must record that amount.
 		if refusal.Captured > 0 {
 			result.Amount = money.Amount(refusal.Captured)

@@ -55,11 +55,9 @@ func (t *term) makeCoverCall(ctx context.Context, c *ledger.Cover, who person.Pe
 				result.Held = money.Amount(held)
 				return result, err
 			}
-			isReported := len(c.TopUps) > 0 || c.Replaced > 0 || t.s.Ledger.InForce().Format >= ledger.FormatCorrections
-			result.Uninsured = isReported &&
-				(reason == adapters.ReasonStatus || reason == adapters.ReasonScheme || reason == adapters.ReasonUnknownPerson)
-			result.Unknown = t.s.Ledger.InForce().Format >= ledger.FormatRoutine &&
-				(reason == adapters.ReasonUnknownPerson || reason == adapters.ReasonIdentity)
+			result.Uninsured = reason == adapters.ReasonStatus || reason == adapters.ReasonScheme ||
+				reason == adapters.ReasonUnknownPerson
+			result.Unknown = reason == adapters.ReasonUnknownPerson || reason == adapters.ReasonIdentity
 			result.Stale = reason == adapters.ReasonConflict || reason == adapters.ReasonReleased
 		}
 		return result, t.s.Core.Release(ctx, adapters.Call{Ref: ref + "/r"}, ref)
@@ -69,7 +67,7 @@ func (t *term) makeCoverCall(ctx context.Context, c *ledger.Cover, who person.Pe
 // canReturn reports whether a wallet can keep the money that a terminated account does not take back.
 func (t *term) canReturn() bool {
 	_, ok := t.s.Core.(adapters.Returner)
-	return ok && t.s.Ledger.InForce().Format >= ledger.FormatCorrections
+	return ok
 }
 
 // returnKeptMoney offers such money to the account, so that the wallet's next hold does not take it a second time.

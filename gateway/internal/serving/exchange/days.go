@@ -1,7 +1,6 @@
 package exchange
 
-// This file carries the queries of package reconcile. They travel inside a LinkAsk, which a region of an older version
-// answers without them and without taking offence.
+// This file carries the queries of package reconcile. They travel inside a LinkAsk.
 
 import (
 	"context"

@@ -194,8 +194,8 @@ func TestDayHealsByMessages(t *testing.T) {
 	})
 }
 
-// TestDayRefusals: no day closes without the peer's signature, a third region learns nothing, and an older peer is
-// named as such.
+// TestDayRefusals: no day closes without the peer's signature, a third region learns nothing, and an empty response
+// is rejected.
 func TestDayRefusals(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
 		ctx, r := t.Context(), w.at(beijing)
@@ -212,7 +212,7 @@ func TestDayRefusals(t *testing.T) {
 		r.Ask = func(ctx context.Context, to federation.Region, _ []byte) ([]byte, []byte, error) {
 			return ask(ctx, to, nil)
 		}
-		if _, err = r.CompareDay(ctx, shanghai, w.first); !errors.Is(err, reconcile.ErrOldPeer) {
+		if _, err = r.CompareDay(ctx, shanghai, w.first); !errors.Is(err, reconcile.ErrForm) {
 			t.Error(err)
 		}
 	})

@@ -207,7 +207,7 @@ func TestDisputedRoundArrivesAsDisputed(t *testing.T) {
 		}
 		w.wantStopped(shanghai, "disputed")
 		if heads := w.askAsFuzhou(shanghai, &ledger.ClearingAsk{}).Heads; len(heads) > 0 {
-			t.Errorf("a peer of release 0.2.0 is offered %+v", heads)
+			t.Errorf("the disputed round is offered as payable: %+v", heads)
 		}
 		w.restoreAlone(beijing, backup)
 		c := w.clearAt(beijing)

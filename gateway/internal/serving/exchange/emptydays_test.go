@@ -76,8 +76,7 @@ func (w *days) countAt(at, peer federation.Region, day date.Date) string {
 	return m.ID
 }
 
-// TestEmptyDaysStayUnsigned: idle pairs and idle days cause no query and no record. With an older peer, every
-// day is still closed until that peer upgrades.
+// TestEmptyDaysStayUnsigned: idle pairs and idle days cause no query and no record.
 func TestEmptyDaysStayUnsigned(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
 		w.payInShanghai()
@@ -98,13 +97,6 @@ func TestEmptyDaysStayUnsigned(t *testing.T) {
 		if w.wantDays(fuzhou); idleQueries.Load() != 0 {
 			t.Errorf("%d queries concerned an idle pair", idleQueries.Load())
 		}
-
-		withOlderPeers := w.at(beijing)
-		withOlderPeers.Protocol = func(federation.Region) uint16 { return federation.ProtocolWallet }
-		w.runDays(withOlderPeers)
-		w.jumpHours(24)
-		w.runDays(all...)
-		w.wantDays(beijing, "310000 0 closed", "310000 1 closed", "310000 2 closed", "350100 2 closed")
 	})
 }
 

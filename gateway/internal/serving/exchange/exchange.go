@@ -97,7 +97,7 @@ type Deps struct {
 	AuditRead func(ctx context.Context, r auditwriter.Read)
 	// Archives is this node's folder of archives, where evidence is that has left the state; zero: none.
 	Archives archive.Folder
-	// NewLaneSealer makes the Sealer of federation.ProtocolLaneSecrets for one peer; nil: Sealer is used.
+	// NewLaneSealer makes a Sealer that wraps one secret for several parcels of one peer; nil: Sealer is used.
 	NewLaneSealer func() federation.Sealer
 	// PairTopics lists the peers with which this region keeps pair topics although both read an inbox.
 	PairTopics []string

@@ -27,6 +27,7 @@ const queryWindow = 30 * time.Second
 const (
 	refusedClass       = "class"           // a body that does not travel in that class
 	refusedPair        = "pair_closed"     // a query of a region that this one is not open with
+	refusedProtocol    = "protocol_old"    // see isOutdated
 	refusedStale       = "query_stale"     // a query of another time
 	refusedReplay      = "query_replayed"  // a query in a parcel so old that it may have been here before
 	refusedRate        = "query_rate"      // more queries than one peer may ask
@@ -167,6 +168,10 @@ func (t *term) dispatch(ctx context.Context, p *peer, a *arrival) {
 	for i := range o.Messages {
 		m := &o.Messages[i]
 		if _, greets := federation.ReadGreeting(m.Body); greets && m.Class != federation.Numbered {
+			continue
+		}
+		if isOutdated(&o.Header, m) {
+			t.refuseMessage(p, refusedProtocol, "")
 			continue
 		}
 		switch m.Class {

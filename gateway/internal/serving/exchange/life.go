@@ -4,7 +4,6 @@ package exchange
 
 import (
 	"context"
-	"errors"
 
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/date"
@@ -31,10 +30,8 @@ func (s *Exchange) PrepareLifeEvent(
 		renamed.Name = next.Name
 		next = &renamed
 	}
-	format := s.Ledger.InForce().Format
 	// A newborn often gets a name together with the first identity card.
-	e.Replaced = format >= ledger.FormatRoutine &&
-		(person.SameName(next.Name.Clear(), who.Name.Clear()) || who.IDType != person.IDTypeResident)
+	e.Replaced = person.SameName(next.Name.Clear(), who.Name.Clear()) || who.IDType != person.IDTypeResident
 	if s.Core != nil {
 		if err = s.confirmEvent(ctx, &e, known, *next); err != nil {
 			return e, err
@@ -45,14 +42,7 @@ func (s *Exchange) PrepareLifeEvent(
 		return e, err
 	}
 	e.New = &renumbered
-	if kind == ledger.LifeNewNumber && e.KeepsDocument() && format < ledger.FormatTakeover {
-		// An older node treats a renewed permit as another document.
-		who.Name = known.Who.Name
-		err = errors.Join(s.useWrittenTokens(&e.Person, who), s.useWrittenTokens(e.New, *next))
-	}
-	if err == nil {
-		e.Persons, err = s.Vault.SealBundle(*next)
-	}
+	e.Persons, err = s.Vault.SealBundle(*next)
 	return e, err
 }
 
@@ -66,30 +56,19 @@ func (s *Exchange) confirmEvent(ctx context.Context, e *ledger.LifeEvent, old In
 	other := e.InCore && old.Facts.Status != adapters.StatusTerminated &&
 		!person.SameName(next.Name.Clear(), old.Who.Name.Clear())
 	e.Confirmed = f.Known && (!other || e.Kind == ledger.LifeNewName)
-	isRoutine := s.Ledger.InForce().Format >= ledger.FormatRoutine
-	if isRoutine && e.Confirmed {
+	if e.Confirmed {
 		e.Facts = &f
 	}
 	_, reason, err := s.coreFacts(ctx, old.Who)
 	e.Replaced = e.Replaced && reason == adapters.ReasonUnknownPerson
-	e.MayBeLost = isRoutine && reason != "" && s.Ledger.InForce().History.MayLackEvents(s.Now())
-	return err
-}
-
-func (s *Exchange) useWrittenTokens(p *ledger.Person, who person.Person) error {
-	tokens, err := s.Vault.WrittenTokens(who)
-	p.SetTokens(tokens)
+	e.MayBeLost = reason != "" && s.Ledger.InForce().History.MayLackEvents(s.Now())
 	return err
 }
 
 // confirmName stores the identity that the core system has just confirmed. It has a new name, or is another form of the
 // stored identity. If that fails, the person's next request tries again.
 func (s *Exchange) confirmName(ctx context.Context, who person.Person, otherForm bool) error {
-	format := s.Ledger.InForce().Format
-	if format < ledger.FormatRoutine {
-		return nil
-	}
-	c := &ledger.ConfirmName{OtherForm: otherForm && format >= ledger.FormatTakeover}
+	c := &ledger.ConfirmName{OtherForm: otherForm}
 	who, err := s.Ledger.InForce().Rules.NameDocument(who, date.Of(s.Now()))
 	if err == nil {
 		c.Person, err = s.Vault.Person(who, s.Vault.NewPersonNumber())

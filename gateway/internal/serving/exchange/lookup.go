@@ -203,16 +203,13 @@ func (t *term) addOffers(
 	if err != nil {
 		return err
 	}
-	visit := federation.Region(ticket.GetVisitRegion())
-	// An older region would show own_account_first as grant_not_active, so it is not told about such grants.
-	explains := visit == t.s.Self || t.s.PeerProtocol(visit) >= federation.ProtocolWallet
 	for i := range ordered {
 		x := &ordered[i]
 		wallet := x.Funding == string(grant.FundingVirtualLimit)
 		switch errCode := offerRefusal(x, day, walletsOnly && (!wallet || x.Limit == 0)); {
 		case errCode == "" && len(ticket.Offers) < offersMax:
 			ticket.Offers = append(ticket.Offers, &wirepb.Offer{GrantId: x.Entry.ID, Region: x.PayerRegion, Wallet: wallet})
-		case errCode != "" && (explains || errCode != code.OwnAccountFirst):
+		case errCode != "":
 			ticket.Declines = append(ticket.Declines, &wirepb.GrantDecline{
 				GrantId: x.Entry.ID, Region: x.PayerRegion, Code: string(errCode),
 				OffersBefore: int32(len(ticket.Offers)), //nolint:gosec // at most offersMax
@@ -281,9 +278,6 @@ func (t *term) quoteHold(
 		})
 		return failed
 	})
-	if from != t.s.Self && t.s.PeerProtocol(from) < federation.ProtocolWallet {
-		out.Code, out.LimitedBy = out.Code.ForOlderPeer(), out.LimitedBy.ForOlderPeer()
-	}
 	return &wirepb.QuoteAnswer{
 		Amount: out.Amount.Fen(), LimitedBy: string(out.LimitedBy), Code: string(out.Code),
 		Payer: out.Payer, PayerName: out.PayerName,

@@ -16,8 +16,7 @@ import (
 
 var errCoreFailed = errors.New("exchange: the core system did not respond to a look-up")
 
-// rejectForNow rejects a look-up with region_unreachable. The cause is a decline without a grant, which older regions
-// ignore in a rejected ticket.
+// rejectForNow rejects a look-up with region_unreachable. The cause is a decline without a grant.
 func rejectForNow(ticket *wirepb.Ticket, cause code.Cause) *wirepb.Ticket {
 	ticket.Code, ticket.Declines = string(code.RegionUnreachable), []*wirepb.GrantDecline{{Code: string(cause)}}
 	return ticket

@@ -162,10 +162,10 @@ var (
 	}
 	messageRefusals = []string{
 		refusedClass, refusedPair, refusedStale, refusedReplay, refusedRate, refusedUnasked, refusedOtherRegion,
-		refusedUnreadable, refusedLookUp, refusedStatement, refusedTrace, refusedDisagree, ledger.ViolationHold,
-		ledger.ViolationPayment, ledger.ViolationGrant, ledger.ViolationMandate, ledger.ViolationRefund,
-		ledger.ViolationHoldRefused, ledger.ViolationNotUnderstood, ledger.ViolationImpossible, ledger.ViolationForked,
-		ledger.ViolationBeforeReconciling, ledger.ViolationUnacked,
+		refusedProtocol, refusedUnreadable, refusedLookUp, refusedStatement, refusedTrace, refusedDisagree,
+		ledger.ViolationHold, ledger.ViolationPayment, ledger.ViolationGrant, ledger.ViolationMandate,
+		ledger.ViolationRefund, ledger.ViolationHoldRefused, ledger.ViolationNotUnderstood, ledger.ViolationImpossible,
+		ledger.ViolationForked, ledger.ViolationBeforeReconciling, ledger.ViolationUnacked,
 	}
 )
 

@@ -24,7 +24,7 @@ const oldLaneLife = 24 * time.Hour
 // peer is one other region, as this leader knows it.
 type peer struct {
 	region   federation.Region
-	sealer   federation.Sealer // opens all that the peer may send
+	sealer   federation.Sealer // seals and opens the parcels of this link
 	isolated bool              // Deps.PairTopics lists it
 
 	records                   *queue[inboxItem]          // records of the inbox that wait to be opened
@@ -104,7 +104,7 @@ func (t *term) watchPeers(ctx context.Context) error {
 		if in.Directory == nil || in.History.Stage == ledger.StageRestored {
 			continue
 		}
-		changed := in.Directory != joined.Directory || in.Format != joined.Format
+		changed := in.Directory != joined.Directory
 		// Links change only through the log, which has a tick every ten seconds. Hundreds of them are not read in between.
 		if !t.applied.Swap(false) && !changed && t.mayRest(&in) {
 			continue
@@ -118,7 +118,7 @@ func (t *term) watchPeers(ctx context.Context) error {
 		if err := t.followLinks(ctx, &in); err != nil {
 			return err
 		}
-		if in.Format >= ledger.FormatInbox && in.Directory.HasInbox(t.s.Self) {
+		if in.Directory.HasInbox(t.s.Self) {
 			readInbox.Do(func() { t.spawn(t.runInbox) })
 		}
 	}

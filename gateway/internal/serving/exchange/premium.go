@@ -26,15 +26,12 @@ func (t *term) checkPremium(ctx context.Context, q *wirepb.LookUp, i InsuredPers
 		return t.rejectUninsured(ctx, q, i, ticket, code.BeneficiaryNotInsured)
 	}
 	in := t.s.Ledger.InForce()
-	if !purpose.Premium() || in.Format < ledger.FormatAlarms {
+	if !purpose.Premium() {
 		return nil
 	}
-	year := ledger.InsuredYear(in.Rules, purpose, t.s.Now())
-	if in.Format >= ledger.FormatWallet {
-		year = cmp.Or(int(q.GetInsuredYear()), year)
-		if t.checkPremiumTerms(q, year, ticket); ticket.GetCode() != "" {
-			return nil
-		}
+	year := cmp.Or(int(q.GetInsuredYear()), ledger.InsuredYear(in.Rules, purpose, t.s.Now()))
+	if t.checkPremiumTerms(q, year, ticket); ticket.GetCode() != "" {
+		return nil
 	}
 	status, err := t.checkRegister(ctx, purpose, year, i.No, ticket)
 	if err != nil || ticket.GetCode() != "" {
@@ -87,7 +84,7 @@ func (t *term) rejectUninsured(
 ) error {
 	purpose := policy.Purpose(q.GetPremium())
 	in := t.s.Ledger.InForce()
-	if purpose.Premium() && i.No != "" && i.Facts.Known && in.Format >= ledger.FormatBills {
+	if purpose.Premium() && i.No != "" && i.Facts.Known {
 		year := cmp.Or(int(q.GetInsuredYear()), ledger.InsuredYear(in.Rules, purpose, t.s.Now()))
 		ticket.InsuredYear = ledger.WireYear(year)
 		if _, err := t.checkRegister(ctx, purpose, year, i.No, ticket); err != nil {

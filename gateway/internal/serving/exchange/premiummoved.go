@@ -60,8 +60,7 @@ func (t *term) verifyClaim(ctx context.Context, hint *wirepb.PremiumHint, i Insu
 		return v.UsableGrants(i.No, date.Of(t.s.Now()))
 	})
 	if slices.ContainsFunc(grants, func(g ledger.IndexRecord) bool {
-		// That region knows the person already, and an earlier release responds to no query without one.
-		id, _ := t.s.askHint(ctx, federation.Region(g.PayerRegion), hint, i.Who, i.Who)
+		id, _ := t.s.FindPaidPremium(ctx, federation.Region(g.PayerRegion), hint, i.Who)
 		return id == ""
 	}) {
 		err = errors.Join(err, t.propose(ctx, a))
@@ -74,16 +73,10 @@ func (t *term) verifyClaim(ctx context.Context, hint *wirepb.PremiumHint, i Insu
 func (s *Exchange) FindPaidPremium(
 	ctx context.Context, at federation.Region, hint *wirepb.PremiumHint, who person.Person,
 ) (string, error) {
-	return s.askHint(ctx, at, hint, who, person.Person{})
-}
-
-func (s *Exchange) askHint(
-	ctx context.Context, at federation.Region, hint *wirepb.PremiumHint, who, disclosed person.Person,
-) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.Timing.Query/2) // the look-up that waits for it is a query too
 	defer cancel()
 	question := &wirepb.Body{Kind: &wirepb.Body_CheckPerson{CheckPerson: &wirepb.CheckPerson{Moved: hint}}}
-	got, err := s.Ask(ctx, at, question, disclosed)
+	got, err := s.Ask(ctx, at, question, person.Person{})
 	list := got.Body.GetCheckPersonAnswer().GetPaid()
 	written, general := s.digestIdentity(who)
 	for _, paid := range list[:min(len(list), 2*ledger.HintPersonsMax)] {
@@ -96,7 +89,8 @@ func (s *Exchange) askHint(
 }
 
 // digestIdentity distinguishes people with the same masks. It is too short to reveal what the masks hide. The
-// first digest is that of the written form, which an older region compares. The second is equal for all forms.
+// first digest is that of the written form, and the second is equal for all forms. Release 0.3.0 knows only the first.
+// It announces the current protocol, so without that digest a premium could be paid twice.
 func (s *Exchange) digestIdentity(who person.Person) ([]byte, []byte) {
 	written := s.Vault.Hash([]byte(who.Number.Clear()), []byte(who.Name.Clear()))
 	general := s.Vault.Hash([]byte(who.WithoutRenewals().Number.Clear()), []byte(person.NameKey(who.Name.Clear())))

@@ -1,28 +1,9 @@
 package exchange
 
-// This file agrees with each peer on how parcels are sealed. Every header says the highest protocol of its sender, and
-// each side goes by the newest one that it has heard.
+// This file has the protocol versions of the peers. Every header announces the highest protocol of its sender. This
+// program speaks only federation.ProtocolInbox, also on pair topics.
 
-import (
-	"gongji/federation"
-	"gongji/gateway/internal/fsm/ledger"
-)
-
-// announceProtocol is the highest protocol that this region speaks. While a node of the first release may become its
-// leader, that is the first.
-func (s *Exchange) announceProtocol() uint16 {
-	switch format := s.Ledger.InForce().Format; {
-	case format >= ledger.FormatInbox:
-		return federation.ProtocolInbox
-	case format >= ledger.FormatWallet:
-		return federation.ProtocolWallet
-	case format >= ledger.FormatAlarms:
-		return federation.ProtocolPremiums
-	case format >= ledger.FormatNotices && s.NewLaneSealer != nil:
-		return federation.ProtocolLaneSecrets
-	}
-	return federation.Version
-}
+import "gongji/federation"
 
 // PeerProtocol returns the protocol that a peer announces, or 0 if this node does not lead or has not heard the peer.
 func (s *Exchange) PeerProtocol(region federation.Region) uint16 {
@@ -39,19 +20,16 @@ func (s *Exchange) PeerProtocol(region federation.Region) uint16 {
 	return p.protocol
 }
 
+// isOutdated reports whether a message is a query or a response of an older protocol. Its sender may ignore a field that
+// decides about money, such as the insured year. Numbered messages of every protocol are applied, because they may have
+// waited in Kafka since before an upgrade, and because payments that have begun must end.
+func isOutdated(h *federation.Header, m *federation.Message) bool {
+	return m.Class != federation.Numbered && h.Protocol < federation.ProtocolInbox
+}
+
 func (s *Exchange) makePeerSealer() federation.Sealer {
 	if s.NewLaneSealer == nil {
 		return s.Sealer
 	}
 	return s.NewLaneSealer()
-}
-
-// chooseSealer returns what seals a parcel so that the peer can open it.
-func (s *Exchange) chooseSealer(p *peer) federation.Sealer {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.protocol < federation.ProtocolLaneSecrets {
-		return s.Sealer
-	}
-	return p.sealer
 }

@@ -59,9 +59,6 @@ func (s *Exchange) Ask(
 	if p == nil || !s.IsReachable(to) {
 		return Answer{}, ErrUnreachable
 	}
-	if err := s.checkPeerDocument(to, who); err != nil {
-		return Answer{}, err
-	}
 	m := federation.Message{Class: federation.Query, Body: wire.Encode(body)}
 	s.Random(m.ID[:])
 	s.Random(m.Salt[:])
@@ -279,7 +276,7 @@ func (t *term) askSelf(ctx context.Context, body *wirepb.Body, who person.Person
 	t.s.Random(a.Salt[:])
 	t.s.addPerson(&a, *persons)
 	c := federation.Content{
-		To: t.s.Self, Time: t.s.Now(), Messages: []federation.Message{a}, Protocol: t.s.announceProtocol(),
+		To: t.s.Self, Time: t.s.Now(), Messages: []federation.Message{a}, Protocol: federation.ProtocolInbox,
 	}
 	t.s.Random(c.ParcelID[:])
 	proof, err := federation.SignSingle(dir, t.s.Sealer, t.s.Self, c)

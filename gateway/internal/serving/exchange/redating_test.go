@@ -138,15 +138,12 @@ func (w *days) signedText(day date.Date) string {
 	return text
 }
 
-// TestSignedDayCommitsToItsMovements: the signed digest is the documented hash chain, also over several pages. A
-// peer of release 0.2.0 signs the older text, but a peer that has signed a chain cannot go back to it.
+// TestSignedDayCommitsToItsMovements: the signed digest is the documented hash chain, also over several pages. No
+// day is signed without that digest.
 func TestSignedDayCommitsToItsMovements(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
 		ctx, day := t.Context(), w.first-1
-		_, err := w.changeChains(nil).CloseDay(ctx, shanghai, day-1)
-		if w.Must(err); !strings.HasPrefix(w.signedText(day-1), "gongji closed day 1\n") {
-			t.Error(w.signedText(day - 1))
-		}
+		var err error
 		var lines []string
 		for page := range 6 {
 			var some []ledger.Amendment

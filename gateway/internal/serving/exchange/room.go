@@ -16,6 +16,4 @@ func (s *Exchange) chooseDeliver(c *ledger.Deliver) state.Command {
 }
 
 // declinesHolds reports whether the region's disks are too full for new holds.
-func (s *Exchange) declinesHolds() bool {
-	return leader.LacksRoom(s.Log) && s.Ledger.InForce().Format >= ledger.FormatNotices
-}
+func (s *Exchange) declinesHolds() bool { return leader.LacksRoom(s.Log) }

@@ -1,7 +1,6 @@
 package exchange
 
-// This file carries the searches of operators between regions. They travel as a TraceAsk without a payment, which a
-// region of an older version answers with nothing, and without taking offence.
+// This file carries the searches of operators between regions. They travel as a TraceAsk without a payment.
 
 import (
 	"context"
@@ -41,10 +40,8 @@ func (s *Exchange) SearchRegions(
 			switch answer := got.Body.GetTraceAnswer().GetFound(); {
 			case errors.Is(err, ErrNotLeading):
 				gaps[region] = search.GapNotAsked
-			case err != nil:
+			case err != nil, answer == nil:
 				gaps[region] = search.GapNoAnswer
-			case answer == nil:
-				gaps[region] = search.GapOlder
 			default:
 				found[region] = answer
 			}

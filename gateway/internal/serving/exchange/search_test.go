@@ -11,8 +11,8 @@ import (
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
-// TestSearchAtOlderRegion: the empty trace with which it answers does not pass for "no such payment".
-func TestSearchAtOlderRegion(t *testing.T) {
+// TestSearchWithEmptyResponse: a response without a result does not pass for "no such payment".
+func TestSearchWithEmptyResponse(t *testing.T) {
 	withFakePeer(t, regiontest.Config{}, func(t *testing.T, p *fakePeer) {
 		result := make(chan map[string]string, 1)
 		go func() {
@@ -26,7 +26,7 @@ func TestSearchAtOlderRegion(t *testing.T) {
 				p.sendParcel(federation.Content{Messages: []federation.Message{{Class: federation.Answer, ID: m.ID, Body: empty}}})
 			}
 		}
-		if gaps := <-result; gaps[string(beijing)] != search.GapOlder {
+		if gaps := <-result; gaps[string(beijing)] != search.GapNoAnswer {
 			t.Errorf("%v", gaps)
 		}
 	})

@@ -349,7 +349,7 @@ func (t *term) makeContent(
 		Epoch:    link.Out.Epoch,
 		Time:     now,
 		Messages: messages,
-		Protocol: t.s.announceProtocol(),
+		Protocol: federation.ProtocolInbox,
 		Ack:      link.In.Ack(),
 	}
 	t.s.Random(c.ParcelID[:])
@@ -365,7 +365,7 @@ func (t *term) packParcel(p *peer, c *federation.Content) ([]byte, error) {
 	}
 	stopTimer := t.s.Metrics.timeStage("crypto")
 	defer stopTimer()
-	return federation.Pack(dir, t.s.chooseSealer(p), t.s.Self, *c)
+	return federation.Pack(dir, p.sealer, t.s.Self, *c)
 }
 
 // makeRecord returns the Kafka topic and the record for a parcel. Every region can write to an inbox, so a record for

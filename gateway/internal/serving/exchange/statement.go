@@ -38,7 +38,7 @@ func (t *term) answerStatement(
 	if n := ask.GetLimit(); n > 0 && n < statementPage {
 		limit = int(n)
 	}
-	if ask.GetRows() && t.s.Ledger.InForce().Format >= ledger.FormatWallet {
+	if ask.GetRows() {
 		q := ledger.StatementQuery{From: first, To: last, After: ask.GetBefore(), Limit: limit, Rows: true}
 		return t.answerRows(ctx, from, who, ask.GetGrants(), q)
 	}

@@ -16,7 +16,6 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/formats/wire/wirepb"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -27,18 +26,15 @@ const (
 	summaryCoreCalls = 4
 )
 
-// ErrOlderPeer means that a peer's protocol version does not have the query.
-var ErrOlderPeer = errors.New("exchange: the peer's version does not support the query")
-
 var errSummary = errors.New("exchange: the peer's summary is incomplete or invalid")
 
-// AskSummary returns the state of each of a beneficiary's grants in a payers' region, by grant ID. It returns
-// ErrOlderPeer, the errors of Ask, or another error if the response is not valid.
+// AskSummary returns the state of each of a beneficiary's grants in a payers' region, by grant ID. It returns the
+// errors of Ask, or another error if the response is not valid.
 func (s *Exchange) AskSummary(
 	ctx context.Context, to federation.Region, grants []string, who person.Person,
 ) (map[string]*wirepb.GrantState, error) {
-	if err := s.checkSummaryPeer(ctx, to); err != nil {
-		return nil, err
+	if to != s.Self && !s.Ledger.InForce().PairListed(s.Now(), to) {
+		return nil, ErrUnreachable // the peer would reject the query
 	}
 	ask := &wirepb.Body{Kind: &wirepb.Body_SummaryAsk{SummaryAsk: &wirepb.SummaryAsk{Grants: grants}}}
 	got, err := s.Ask(ctx, to, ask, who)
@@ -57,28 +53,6 @@ func (s *Exchange) AskSummary(
 		out[grants[i]] = state
 	}
 	return out, nil
-}
-
-// checkSummaryPeer returns why a region cannot be asked. A new leader first waits to hear the peer's version.
-func (s *Exchange) checkSummaryPeer(ctx context.Context, to federation.Region) error {
-	if to == s.Self {
-		return nil
-	}
-	if !s.Ledger.InForce().PairListed(s.Now(), to) {
-		return ErrUnreachable // the peer would reject the query
-	}
-	for s.term.Load() != nil && s.PeerProtocol(to) == 0 && s.IsReachable(to) && ctx.Err() == nil {
-		leader.Pause(ctx, joinRetry)
-	}
-	switch protocol := s.PeerProtocol(to); {
-	case s.term.Load() == nil:
-		return ErrNotLeading
-	case protocol == 0 || !s.IsReachable(to):
-		return ErrUnreachable
-	case protocol < federation.ProtocolWallet:
-		return ErrOlderPeer
-	}
-	return nil
 }
 
 // isValidGrantState checks what a peer says about a grant. A code that names the payer's quota is not passed on.

@@ -14,8 +14,8 @@ import (
 
 const fakeWallet = "g-110000-1"
 
-// announceWallet tells Shanghai about a wallet of a payer in Beijing, in a parcel that announces a protocol.
-func (p *fakePeer) announceWallet(protocol uint16) {
+// announceWallet tells Shanghai about a wallet of a payer in Beijing.
+func (p *fakePeer) announceWallet() {
 	p.t.Helper()
 	if err := p.sh.OpenAccounts(p.t.Context(), beneficiary()); err != nil {
 		p.t.Fatal(err)
@@ -27,15 +27,14 @@ func (p *fakePeer) announceWallet(protocol uint16) {
 	}}}, beneficiary().Identity())
 	p.link = p.link.Next(p.Root.Hash, federation.ContentDigest(p.Root.Hash, m.Body, m.PersonsDigest))
 	m.Class, m.ID, m.Number, m.Chain = federation.Numbered, [federation.IDSize]byte{}, p.link.Last, p.link.Chain
-	p.sendParcel(federation.Content{Protocol: protocol, Messages: []federation.Message{m}})
+	p.sendParcel(federation.Content{Messages: []federation.Message{m}})
 	passTime(200 * time.Millisecond)
 }
 
-// summarize requests the beneficiary's summary, and lets Beijing respond with states. It reports whether Beijing was
-// asked.
-func (p *fakePeer) summarize(states ...*wirepb.GrantState) (client.Summary, bool) {
+// summarize requests the beneficiary's summary, and lets Beijing respond with states.
+func (p *fakePeer) summarize(states ...*wirepb.GrantState) client.Summary {
 	p.t.Helper()
-	result, asked := make(chan client.Summary, 1), false
+	result := make(chan client.Summary, 1)
 	go func() {
 		s, _ := p.sh.Service.Summary(p.t.Context(), beneficiary().Identity())
 		result <- s
@@ -47,9 +46,7 @@ func (p *fakePeer) summarize(states ...*wirepb.GrantState) (client.Summary, bool
 	for _, parcel := range p.sentParcels() {
 		for _, m := range parcel.Messages {
 			if m.Class == federation.Query {
-				asked = true
 				p.sendParcel(federation.Content{
-					Protocol: federation.ProtocolWallet,
 					Messages: []federation.Message{{Class: federation.Answer, ID: m.ID, Body: body}},
 				})
 			}
@@ -59,25 +56,13 @@ func (p *fakePeer) summarize(states ...*wirepb.GrantState) (client.Summary, bool
 	if len(s.Grants) != 1 {
 		p.t.Fatalf("%+v", s)
 	}
-	return s, asked
-}
-
-// TestSummaryAtOlderPeer: an older region is not asked, and its grants appear with what is known.
-func TestSummaryAtOlderPeer(t *testing.T) {
-	withFakePeer(t, regiontest.Config{}, func(t *testing.T, p *fakePeer) {
-		p.announceWallet(federation.ProtocolPremiums)
-		s, asked := p.summarize()
-		if g := s.Grants[0]; asked || s.Missing != nil || g.Confirmed || !g.Usable || g.Limit != "500.00" ||
-			g.Available != "" || g.Reason.Code != "not_supported" {
-			t.Errorf("asked %t: %+v", asked, s)
-		}
-	})
+	return s
 }
 
 // TestSummaryChecksResponses: a region whose response is not valid counts as missing.
 func TestSummaryChecksResponses(t *testing.T) {
 	withFakePeer(t, regiontest.Config{}, func(t *testing.T, p *fakePeer) {
-		p.announceWallet(federation.ProtocolWallet)
+		p.announceWallet()
 		for name, change := range map[string]func(*wirepb.GrantState){
 			"valid":          func(*wirepb.GrantState) {},
 			"another grant":  func(g *wirepb.GrantState) { g.GrantId = "g-110000-2" },
@@ -91,7 +76,7 @@ func TestSummaryChecksResponses(t *testing.T) {
 				GrantId: fakeWallet, Status: "active", Usable: true, Left: 200, Available: 100, LimitedBy: "payment_limit",
 			}
 			change(state)
-			s, _ := p.summarize(state)
+			s := p.summarize(state)
 			if valid := name == "valid"; (s.Grants[0].Available == "1.00") != valid ||
 				slices.Contains(s.Missing, string(beijing)) == valid {
 				t.Errorf("%s: %+v", name, s)

@@ -123,12 +123,7 @@ func (t *term) describePage(
 ) *ledger.SweepGrants {
 	c := &ledger.SweepGrants{
 		Day: at.Day, Side: at.Side, After: at.After, Next: page.Next, Last: page.Last, Seen: int64(len(page.Items)),
-	}
-	if t.s.Ledger.InForce().Format >= ledger.FormatTakeover {
-		c.Approved = at.Approved
-	}
-	if t.s.Ledger.InForce().Format >= ledger.FormatCorrections {
-		c.UnknownMax = t.s.Timing.UnknownMax
+		Approved: at.Approved, UnknownMax: t.s.Timing.UnknownMax,
 	}
 	for _, i := range page.Items {
 		switch f := found[i.Person]; {
@@ -137,9 +132,8 @@ func (t *term) describePage(
 		case i.Over:
 		case f.isUninsured(at.Side):
 			c.Ends = append(c.Ends, i.GrantID)
-		case t.s.Ledger.InForce().Format < ledger.FormatRoutine: // older formats cannot count missing persons
 		case f.reason == adapters.ReasonUnknownPerson:
-			c.Unknown, c.UnknownMax = append(c.Unknown, i.GrantID), t.s.Timing.UnknownMax
+			c.Unknown = append(c.Unknown, i.GrantID)
 		case f.reason == adapters.ReasonIdentity:
 			c.Misnamed = append(c.Misnamed, i.GrantID)
 		case f.failing:

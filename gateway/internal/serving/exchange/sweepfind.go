@@ -66,8 +66,7 @@ func (t *term) awaitFindings(
 			leader.Pause(ctx, wait)
 			continue
 		}
-		if wait == sweepRetryMax && len(persons) <= failingMax && (at.Seen > 0 || len(all) > 0) &&
-			t.s.Ledger.InForce().Format >= ledger.FormatRoutine {
+		if wait == sweepRetryMax && len(persons) <= failingMax && (at.Seen > 0 || len(all) > 0) {
 			for _, no := range persons {
 				all[no] = personFinding{failing: true}
 			}

@@ -3,18 +3,14 @@
 package premium_test
 
 import (
-	"bytes"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"gongji/adapters"
-	"gongji/consensus"
-	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
@@ -125,28 +121,5 @@ func TestTaxOfficeCollectsWhileMandatesAreOff(t *testing.T) {
 		}
 		o.wantYear(o.at, 0, "750.00", "captured")
 		o.wantTaken(750_00)
-	})
-}
-
-// TestAmountsWaitForTheUpgrade: an older node could neither read the new rules nor register another amount.
-func TestAmountsWaitForTheUpgrade(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		r := newRegistryWith(t, func(_ federation.Region, log consensus.Log) consensus.Log {
-			return filteredLog{log, func(command []byte) []byte {
-				if bytes.Equal(command, ledger.EncodeCommand(&ledger.Upgrade{Format: ledger.FormatNewest})) {
-					return ledger.EncodeCommand(&ledger.Upgrade{Format: ledger.FormatUpkeep})
-				}
-				return command
-			}}
-		})
-		o := &taxOffices{registry: r}
-		if o.setPremium(policy.Premium{Amount: 400_00, InsuredYear: 2001}) {
-			t.Error("the rules were accepted")
-		}
-		o.setDue(120_00)
-		o.makeMandate(o.grant)
-		time.Sleep(10 * time.Second)
-		o.wantResults(o.grant, "2001 waiting 400.00 not_supported;")
 	})
 }

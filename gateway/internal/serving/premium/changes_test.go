@@ -3,14 +3,11 @@
 package premium_test
 
 import (
-	"bytes"
 	"errors"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/date"
@@ -86,17 +83,11 @@ func TestMoveTakesNoSecondPremium(t *testing.T) {
 
 func checkMove(t *testing.T, first string) {
 	t.Helper()
-	var older atomic.Bool
-	older.Store(first == "older format")
-	upgrade := &ledger.Upgrade{Format: ledger.FormatNewest}
-	o := newTaxOffices(t, home, false, regiontest.Config{Log: func(_ federation.Region, log consensus.Log) consensus.Log {
-		return filteredLog{log, func(command []byte) []byte {
-			if older.Load() && bytes.Equal(command, ledger.EncodeCommand(upgrade)) {
-				return ledger.EncodeCommand(&ledger.Upgrade{Format: ledger.FormatRoutine - 1})
-			}
-			return command
-		}}
-	}})
+	var c regiontest.Config
+	if first == "older format" {
+		c.Format = ledger.FormatRoutine - 1
+	}
+	o := newTaxOffices(t, home, false, c)
 	var paid string
 	if first == "tax office" {
 		paid = o.want(client.ConfirmAuto, "captured")
@@ -109,10 +100,8 @@ func checkMove(t *testing.T, first string) {
 		}
 		paid = list.Mandates[0].Results[0].PaymentID
 	}
-	older.Store(false)
-	_, err := o.Regions[payers].Put(t.Context(), upgrade)
-	err = errors.Join(err, o.Regions[home].EnterLifeEvent(t.Context(), "1", ledger.LifeMovedOut, o.mother, nil))
-	if err != nil {
+	o.upgrade(payers, home)
+	if err := o.Regions[home].EnterLifeEvent(t.Context(), "1", ledger.LifeMovedOut, o.mother, nil); err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(10 * time.Second)
@@ -131,23 +120,16 @@ func checkMove(t *testing.T, first string) {
 	o.wantTaken(400_00)
 }
 
-// TestMoveFromAnOlderHome: the former home announces nothing, so the first payer's region does.
-func TestMoveFromAnOlderHome(t *testing.T) {
+// TestMoveBeforeTheHomesUpgrade: the former home has stored the move without a hint, so the first payer's
+// region sends one.
+func TestMoveBeforeTheHomesUpgrade(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const next federation.Region = "350100"
-		upgrade := ledger.EncodeCommand(&ledger.Upgrade{Format: ledger.FormatNewest})
 		w := newTestFederation(t, regiontest.Config{
-			Codes: []federation.Region{payers, home, next},
-			Log: func(region federation.Region, log consensus.Log) consensus.Log {
-				return filteredLog{log, func(command []byte) []byte {
-					if region == home && bytes.Equal(command, upgrade) {
-						return ledger.EncodeCommand(&ledger.Upgrade{Format: ledger.FormatRoutine - 1})
-					}
-					return command
-				}}
-			},
+			Codes: []federation.Region{payers, home, next}, Format: ledger.FormatRoutine - 1,
 		})
+		w.upgrade(payers, next)
 		w.passUntil("2000-11-05", "10:00:00", time.Second)
 		son := regiontest.NewEmployee(string(payers), "张建国", 1, 3000_00)
 		mother := regiontest.NewResident(string(home), "王秀英", 2)
@@ -158,6 +140,7 @@ func TestMoveFromAnOlderHome(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		err := w.Regions[home].EnterLifeEvent(t.Context(), "1", ledger.LifeMovedOut, mother, nil)
 		time.Sleep(10 * time.Second)
+		w.upgrade(home)
 		mother.Region = string(next)
 		w.openAccounts(next, mother, daughter)
 		_, failed := w.Regions[next].MakeGrant(t.Context(), daughter, mother)

@@ -17,6 +17,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/simtest/regiontest"
@@ -285,41 +286,68 @@ func (l filteredLog) Propose(ctx context.Context, command []byte) ([]byte, error
 	return l.Log.Propose(ctx, l.filter(command))
 }
 
+// upgrade brings regions to the newest data format, one after the other.
+func (w *testFederation) upgrade(regions ...federation.Region) {
+	w.t.Helper()
+	for _, region := range regions {
+		for done := false; !done; {
+			out, err := w.Regions[region].Put(w.t.Context(), &ledger.Upgrade{Format: ledger.FormatNewest})
+			if err != nil {
+				w.t.Fatal(err)
+			}
+			done = out.Replay
+		}
+	}
+}
+
+// storeOldPremiums makes a family in an older data format, and returns the premiums that were paid in it. This program
+// requests no premium in such a format, so the log turns ordinary payments into the commands of an earlier release.
+func storeOldPremiums(t *testing.T, at federation.Region, format, count int) (*taxOffices, []string) {
+	t.Helper()
+	asPremium := func(command []byte) []byte {
+		decoded, _ := ledger.DecodeCommand(command)
+		c, ok := decoded.(*ledger.CreatePayment)
+		if !ok || c.Purpose.Premium() {
+			return command
+		}
+		c.Purpose, c.Institution, c.InstKind = policy.PurposeResidentPremium, "T"+string(at)+"00001", "tax"
+		c.AsksHome = format >= ledger.FormatAlarms && at != home
+		return ledger.EncodeCommand(c)
+	}
+	o := newTaxOffices(t, at, false, regiontest.Config{
+		Format: format, NoInboxes: true, // The older effects version knows only listed pairs.
+		Log: func(_ federation.Region, log consensus.Log) consensus.Log { return filteredLog{log, asPremium} },
+	})
+	var ids []string
+	for range count {
+		p, err := o.Regions[at].MakePayment(t.Context(), o.mother, o.nextID(), "400.00", func(f *client.PaymentRequest) {
+			f.Confirm, f.AllowPartial = client.ConfirmAuto, new(false)
+		})
+		if err != nil || p.Status != "captured" || p.Purpose != "resident_premium" {
+			t.Fatalf("%+v: %v", p, err)
+		}
+		ids = append(ids, p.PaymentID)
+	}
+	return o, ids
+}
+
 // TestPremiumsFromBeforeUpgradeCount: the regions upgrade one after the other, and a premium that was already
 // taken twice raises an alarm.
 func TestPremiumsFromBeforeUpgradeCount(t *testing.T) {
 	t.Parallel()
 	for _, order := range [][2]federation.Region{{home, home}, {payers, home}, {payers, payers}} {
 		synctest.Test(t, func(t *testing.T) {
-			var upgraded atomic.Bool
-			upgrade := &ledger.Upgrade{Format: ledger.FormatNewest}
-			o := newTaxOffices(t, order[0], false, regiontest.Config{
-				NoInboxes: true, // The older effects version knows only listed pairs.
-				Log: func(_ federation.Region, log consensus.Log) consensus.Log {
-					return filteredLog{log, func(command []byte) []byte {
-						if !upgraded.Load() && bytes.Equal(command, ledger.EncodeCommand(upgrade)) {
-							return ledger.EncodeCommand(&ledger.Upgrade{Format: ledger.FormatCovers})
-						}
-						return command
-					}}
-				},
-			})
-			paidAt, first, second := o.at, o.want(client.ConfirmAuto, "captured"), o.want(client.ConfirmAuto, "captured")
-			upgraded.Store(true)
-			for _, region := range []federation.Region{order[1], home, payers} {
-				if _, err := o.Regions[region].Put(t.Context(), upgrade); err != nil {
-					t.Fatal(err)
-				}
-				time.Sleep(time.Minute)
-			}
+			o, paid := storeOldPremiums(t, order[0], ledger.FormatCovers, 2)
+			o.upgrade(order[1], home, payers)
+			time.Sleep(time.Minute)
 			audit := strings.Join(o.Regions[home].Audits.List(), "\n")
 			if strings.Count(audit, ledger.AlarmPremiumTwice) != 1 || strings.Contains(audit, "not_understood") {
 				t.Errorf("the home's audit log has %s", audit)
 			}
 			o.at = home
-			for _, id := range []string{first, second} {
+			for _, id := range paid {
 				o.want(client.ConfirmAuto, "premium_paid")
-				o.refund(paidAt, id, 400_00)
+				o.refund(order[0], id, 400_00)
 			}
 			o.want(client.ConfirmAuto, "captured")
 		})

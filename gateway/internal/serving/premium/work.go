@@ -173,15 +173,11 @@ func (t *term) findPremium(ctx context.Context, o *service.PremiumOrder) (adapte
 }
 
 // chooseAmount sets the amount of an unpaid premium, or reports why nothing is collected. It never lowers an amount to
-// the ceiling, because any payment counts as the whole premium. Payers' homes of every release know its codes.
+// the ceiling, because any payment counts as the whole premium.
 func (t *term) chooseAmount(p *ledger.PremiumRecord, found adapters.Premium) *ledger.PremiumReport {
-	in, due := t.c.Ledger.InForce(), money.Amount(found.Due)
-	rule, isOpen := in.Rules.PremiumAt(date.Of(t.c.Now()), p.Purpose)
+	due := money.Amount(found.Due)
+	rule, isOpen := t.c.Ledger.InForce().Rules.PremiumAt(date.Of(t.c.Now()), p.Purpose)
 	switch {
-	case in.Format < ledger.FormatCorrections: // The state can register only the amount that it already has.
-		if found.HasDue && due != p.Amount {
-			return blockedBy(code.NotSupported)
-		}
 	case found.HasDue && due == 0:
 		return &ledger.PremiumReport{Finding: ledger.PremiumNotDue}
 	case !isOpen || rule.MandatesOff:

@@ -3,15 +3,12 @@
 package premium_test
 
 import (
-	"bytes"
 	"errors"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"gongji/adapters"
-	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
@@ -121,33 +118,13 @@ func TestNewbornOnBirthCertificate(t *testing.T) {
 	})
 }
 
-// TestInsuredYearWaitsForBothUpgrades: a year can be named only when both regions have data format 7, and a
-// premium from before then counts for the year that its season collected for.
-func TestInsuredYearWaitsForBothUpgrades(t *testing.T) {
+// TestOldPremiumCountsForItsSeason: a premium from before data format 7 has no year, and counts for the year
+// that its season collected for.
+func TestOldPremiumCountsForItsSeason(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var upgraded atomic.Bool
-		upgrade := &ledger.Upgrade{Format: ledger.FormatNewest}
-		o := newTaxOffices(t, payers, false, regiontest.Config{
-			NoInboxes: true, // The older effects version knows only listed pairs.
-			Log: func(_ federation.Region, log consensus.Log) consensus.Log {
-				return filteredLog{log, func(command []byte) []byte {
-					if !upgraded.Load() && bytes.Equal(command, ledger.EncodeCommand(upgrade)) {
-						return ledger.EncodeCommand(&ledger.Upgrade{Format: ledger.FormatRecovery})
-					}
-					return command
-				}}
-			},
-		})
-		o.wantYear(payers, 0, "400.00", "captured")
-		upgraded.Store(true)
-		for _, region := range []federation.Region{payers, home} {
-			o.wantYear(payers, 2000, "400.00", "not_supported")
-			if _, err := o.Regions[region].Put(t.Context(), upgrade); err != nil {
-				t.Fatal(err)
-			}
-			time.Sleep(time.Second)
-		}
+		o, _ := storeOldPremiums(t, payers, ledger.FormatRecovery, 1)
+		o.upgrade(payers, home)
 		o.wantYear(payers, 2001, "400.00", "premium_paid")
 		o.wantYear(payers, 2000, "400.00", "captured")
 	})

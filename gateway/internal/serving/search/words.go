@@ -31,7 +31,6 @@ func joinWords(a, b admin.Words) admin.Words {
 // Why a region's part is missing.
 const (
 	GapNoAnswer     = "no_answer"
-	GapOlder        = "older_version"
 	GapNotAsked     = "not_asked"
 	GapIncomplete   = "incomplete"
 	GapNotRelayed   = "not_relayed"
@@ -42,23 +41,16 @@ const (
 
 var gapWords = map[string][2]string{
 	GapNoAnswer: {"统筹区 %s 未响应，缺少该地的记录。", "Region %s did not respond, so its records are missing."},
-	GapOlder: {
-		"统筹区 %s 的网关版本较旧，不支持查询，请联系对方。",
-		"Region %s runs an older version that does not support searches. Contact its operators.",
-	},
 	GapNotAsked: {
-		"未能询问统筹区 %s：本地没有可代为查询的主节点，请执行 gateway status。",
-		"Region %s was not queried because this region has no responding leader that supports searches. Run gateway " +
-			"status.",
+		"未能询问统筹区 %s：本地没有可响应的主节点，请执行 gateway status。",
+		"Region %s was not queried because this region has no responding leader. Run gateway status.",
 	},
 	GapIncomplete: {
 		"统筹区 %s 记录过多，只查了较新的部分，请指定日期或单据号。",
 		"Region %s searched only its most recent records. Specify a date or a bill.",
 	},
-	GapNotRelayed: {
-		"统筹区 %s 未响应就医地的询问，或版本较旧。", "Region %s did not respond to the visit region, or runs an older version.",
-	},
-	GapTimeline: {"时间线缺少统筹区 %s 的部分记录。", "The timeline is missing events from region %s."},
+	GapNotRelayed: {"统筹区 %s 未响应就医地的询问。", "Region %s did not respond to the visit region."},
+	GapTimeline:   {"时间线缺少统筹区 %s 的部分记录。", "The timeline is missing events from region %s."},
 	GapMaskOnly: {
 		"统筹区 %s 仅凭脱敏号码匹配，未经参保地确认，请核对姓名。",
 		"Region %s matched only the masked identity number, and the person's home region has not confirmed the match. " +

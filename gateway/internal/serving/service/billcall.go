@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/cluster/upgrade"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
@@ -35,18 +34,6 @@ type billCall struct {
 	// These are the records as the last read has found them. Each is nil if there is none.
 	record  *ledger.RequestRecord
 	payment *ledger.PaymentRecord
-}
-
-func (s *Service) newBillCall(ctx context.Context, r *api.BillRequest) (*billCall, error) {
-	isUpgraded, err := upgrade.HasVersion(ctx, s.Log, s.Ledger, ledger.FormatBills)
-	if err != nil {
-		return nil, err
-	}
-	if !isUpgraded {
-		notYet := upgrade.Refusal()
-		return nil, code.RefuseWith(code.NotSupported, "", notYet.Detail, notYet.DetailZH)
-	}
-	return &billCall{BillRequest: r, s: s}, nil
 }
 
 // read reads the request's record and its payment. It fails while a recovery may still change either.

@@ -49,23 +49,7 @@ func (c *billCall) findPremium(ctx context.Context) (premiumState, error) {
 	if err != nil {
 		return premiumFree, err
 	}
-	state, err := c.judgeTicket(ctx, &o, ticket)
-	rejection := asAPIError(c.s.checkPremiumTicket(&o, ticket))
-	if state != premiumFree && rejection != nil && rejection.Code == code.NotSupported {
-		return premiumFree, newUnknownYearError()
-	}
-	return state, err
-}
-
-// newUnknownYearError is for a ticket that may be about any year, because an older home has ignored insured_year. Its
-// code is not NotSupported, which makes the clients use the older calls and collect cash.
-func newUnknownYearError() error {
-	return code.RefuseWith(code.InvalidRequest, "/insured_year",
-		"The person's home region does not support insured_year yet, and this premium may already be paid. Collect "+
-			"nothing, and reverse this request. If it is for the year that the home's season collects for, send a new "+
-			"one without the field. Otherwise send the person to the home region.",
-		"参保地尚不支持 insured_year，该保费可能已经缴纳。请勿收款，并冲正本请求。如果缴纳的是参保地当前缴费期对应的年度，"+
-			"请发送不带该字段的新请求，否则请参保人联系参保地。")
+	return c.judgeTicket(ctx, &o, ticket)
 }
 
 // judgeTicket reads what the home's ticket says about the premium.

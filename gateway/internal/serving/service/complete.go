@@ -69,7 +69,7 @@ func (s *Service) completeCommand(
 	}
 	c := &ledger.Complete{
 		Request: key, PaymentID: p.ID, AutoConfirm: p.AutoConfirm, DecideWithin: o.DecideWithin,
-		Offers: s.ledgerOffers(ticket), Wallets: s.walletsForLog(ticket),
+		Offers: s.ledgerOffers(ticket), Wallets: offeredWallets(ticket),
 		ArchivedShares: s.findArchivedShares(p.Institution, p.Bill.ID),
 	}
 	if err = s.checkOwnPayers(ctx, key, p.VisitDate, c.Offers); err != nil {

@@ -48,10 +48,6 @@ var (
 		"The core system of the payer's region is unavailable. Create a new payment later.",
 		"共济人参保地的核心业务系统暂不可用，请稍后重新发起支付。",
 	}
-	summaryNotSupported = explanation{
-		"The payer's region runs an older version that cannot report what is left. Ask the payer, or call the hotline.",
-		"共济人参保地的系统版本较旧，暂不能查询剩余额度，请询问共济人或拨打服务热线。",
-	}
 )
 
 // These messages name the cause of a region_unreachable, in a decline and in the error of a look-up.
@@ -97,7 +93,7 @@ func (e explanation) reason(c code.Code, hotline string) *client.DeclineReason {
 	return &client.DeclineReason{Code: string(c), Message: e.text, MessageZH: e.textZH, Hotline: hotline}
 }
 
-// offeredWallets returns the IDs of the wallets that a ticket offers. An older beneficiary's home marks none.
+// offeredWallets returns the IDs of the wallets that a ticket offers.
 func offeredWallets(ticket *wirepb.Ticket) []string {
 	var ids []string
 	for _, o := range ticket.GetOffers() {
@@ -106,14 +102,6 @@ func offeredWallets(ticket *wirepb.Ticket) []string {
 		}
 	}
 	return ids
-}
-
-// walletsForLog is offeredWallets for a command. It is empty until all nodes can read the field.
-func (s *Service) walletsForLog(ticket *wirepb.Ticket) []string {
-	if !s.hasFormat(ledger.FormatWallet) {
-		return nil
-	}
-	return offeredWallets(ticket)
 }
 
 // explainDecline returns the message of a decline. For a wallet, balance_insufficient says nothing about the payer's

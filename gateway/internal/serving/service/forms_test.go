@@ -43,6 +43,28 @@ func (w *testFederation) storeAsWritten(p regiontest.Person) {
 	}
 }
 
+// storeRenewalAsWritten enters a renewed permit as release 0.3.0 did, as another document.
+func (w *testFederation) storeRenewalAsWritten(old, renewed regiontest.Person) {
+	w.t.Helper()
+	home := w.regionByCode(old.Region)
+	e, err := home.Exchange.PrepareLifeEvent(w.t.Context(), "1", ledger.LifeNewNumber, old.Identity(),
+		new(renewed.Identity()))
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	for stored, p := range map[*ledger.Person]regiontest.Person{&e.Person: old, e.New: renewed} {
+		tokens, failed := home.Vault.WrittenTokens(p.Identity())
+		if failed != nil {
+			w.t.Fatal(failed)
+		}
+		stored.SetTokens(tokens)
+	}
+	out, err := home.Put(w.t.Context(), &ledger.EnterLifeEvents{Events: []ledger.LifeEvent{e}})
+	if err != nil || out.Parts[0].Refused != "" {
+		w.t.Fatal(out, err)
+	}
+}
+
 func (w *testFederation) upgradeAll() {
 	w.t.Helper()
 	for _, r := range w.Regions {
@@ -97,7 +119,7 @@ func (w *testFederation) listDuplicates(r *regiontest.Region) []string {
 }
 
 // TestFormsOfStoredPeople: people who were stored in an older data format keep one account and one grant under
-// every form of their name and permit. That holds before and after the upgrade, and after a key rotation.
+// every form of their name and permit. That holds after the upgrade, and after a key rotation.
 func TestFormsOfStoredPeople(t *testing.T) {
 	t.Parallel()
 	c := regiontest.Config{Format: ledger.FormatCauses, RotationLook: time.Second}
@@ -115,7 +137,7 @@ func TestFormsOfStoredPeople(t *testing.T) {
 		w.storeAsWritten(kin[0])
 		w.makeGrant(payers[1], kin[1], asWalletOf300)
 		balance := money.Amount(1000_00)
-		for _, step := range []func(){func() {}, w.upgradeAll, func() { w.rotateTokens(w.bj); w.rotateTokens(w.fz) }} {
+		for _, step := range []func(){w.upgradeAll, func() { w.rotateTokens(w.bj); w.rotateTokens(w.fz) }} {
 			step()
 			w.openAccounts(payers...)
 			for i := range kin {
@@ -180,10 +202,7 @@ func TestDuplicatesAreReported(t *testing.T) {
 		for _, p := range []regiontest.Person{long, short, old} {
 			w.storeAsWritten(p)
 		}
-		w.enterEvent("", ledger.LifeNewNumber, old, &renewed)
-		if causes := w.listDuplicates(w.bj); len(causes) > 0 {
-			t.Errorf("an older node would not know the alarm: %q", causes)
-		}
+		w.storeRenewalAsWritten(old, renewed)
 		w.upgradeAll()
 		letPass(3 * time.Second)
 		causes := w.listDuplicates(w.bj)

@@ -22,9 +22,6 @@ func (s *Service) PatchGrant(
 	if err := s.checkGrantHome(id); err != nil {
 		return client.Grant{}, false, err
 	}
-	if err := s.checkWalletFormat("/monthly_limit"); err != nil && p.MonthlyLimit != nil {
-		return client.Grant{}, false, err
-	}
 	return s.changeGrant(ctx, ledger.NewChangeGrant(key, id, p))
 }
 

@@ -54,9 +54,6 @@ func (s *Service) CreateGrant(ctx context.Context, key ledger.Request, r grant.R
 	if err := s.checkHome(r.Payer.Region, "/payer/region"); err != nil {
 		return client.Grant{}, false, err
 	}
-	if err := s.checkTermsFormat(r.Terms); err != nil {
-		return client.Grant{}, false, err
-	}
 	c, err := s.grantCommand(ctx, key, r)
 	if err != nil {
 		return client.Grant{}, false, err
@@ -112,15 +109,14 @@ func (s *Service) grantCommand(ctx context.Context, key ledger.Request, r grant.
 		return nil, s.queryError(err, s.Self)
 	}
 	standing := known.Facts.Standing()
-	if key.Platform == ledger.ImportPlatform { // the log decides, by its format
+	if key.Platform == ledger.ImportPlatform { // the log decides
 		standing = grant.IgnoreSuspension(standing)
 	}
 	if err = grant.CheckPayer(standing); err != nil {
 		return nil, err
 	}
 	c.PayerFacts = &known.Facts
-	c.ImplausibleAges = s.hasFormat(ledger.FormatWallet) &&
-		!policy.PlausibleAges(r.Terms.Relation, r.Payer.Number, beneficiary.Number, s.today())
+	c.ImplausibleAges = !policy.PlausibleAges(r.Terms.Relation, r.Payer.Number, beneficiary.Number, s.today())
 	home := federation.Region(beneficiary.Region)
 	if !s.Ledger.InForce().PairForGrant(s.Now(), home, r.Terms) {
 		return nil, s.refuseClosedPair(r.Terms, home)

@@ -38,7 +38,7 @@ func (s *Service) CreateMandate(
 	}
 	o, err := s.propose(ctx, &ledger.MakeMandate{
 		Request: key, MandateID: s.Vault.ID("m-" + string(s.Self)), GrantID: grantID, Purpose: purpose, MaxAmount: most,
-		Unchecked: unchecked && s.hasFormat(ledger.FormatRoutine),
+		Unchecked: unchecked,
 	})
 	if err != nil {
 		return client.Mandate{}, false, err
@@ -52,8 +52,7 @@ func (s *Service) CreateMandate(
 
 var errHomeSilent = errors.New("service: the beneficiary's home did not respond")
 
-// lacksPremiums reports whether the beneficiary's home says that it cannot register premiums. A home that runs an
-// earlier release does not say so, and reports it later as the mandate's result.
+// lacksPremiums reports whether the beneficiary's home says that it cannot register premiums.
 func (s *Service) lacksPremiums(ctx context.Context, grantID string) (bool, error) {
 	var home string
 	beneficiary, err := read(ctx, s, func(v ledger.View) (*ledger.PersonRecord, error) {

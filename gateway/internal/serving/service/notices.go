@@ -55,9 +55,6 @@ func (s *Service) Addresses(ctx context.Context, platform string) (client.Addres
 func (s *Service) SetNoticeKinds(
 	ctx context.Context, key ledger.Request, kinds []string,
 ) (client.AddressList, bool, error) {
-	if err := s.checkFeedFormat("/kinds"); err != nil {
-		return client.AddressList{}, false, err
-	}
 	return s.changeSubscription(ctx, key.Platform, &ledger.SetNoticeKinds{Request: key, Kinds: kinds})
 }
 

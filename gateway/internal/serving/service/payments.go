@@ -211,7 +211,7 @@ func (s *Service) paymentCommand(
 		return nil, s.doubtRefusal(o, err)
 	}
 	c.Offers = s.ledgerOffers(ticket)
-	c.Wallets = s.walletsForLog(ticket)
+	c.Wallets = offeredWallets(ticket)
 	if err = s.checkOwnPayers(ctx, key, o.VisitDate, c.Offers); err != nil {
 		return nil, err
 	}
@@ -229,7 +229,7 @@ func (s *Service) paymentCommand(
 	}
 	c.InsuredYear = o.InsuredYear
 	c.ArchivedShares = s.findArchivedShares(o.Institution, o.Bill.ID)
-	c.AsksHome = ticket.GetKeepsPremiums() && s.hasFormat(ledger.FormatAlarms)
+	c.AsksHome = ticket.GetKeepsPremiums()
 	c.Ticket, c.Persons = s.commitTicket(proof, o.Beneficiary, c.Beneficiary.Sealed)
 	return c, nil
 }

@@ -83,9 +83,9 @@ func (s *Service) checkEarlierPremium(ctx context.Context, paymentID string) err
 	return err
 }
 
-// KeepsPremiums reports whether another region is known to keep a register of premiums.
-func (s *Service) KeepsPremiums(home federation.Region) bool {
-	return s.Exchange.PeerProtocol(home) >= federation.ProtocolPremiums
+// SpeaksProtocol reports whether another region is known to speak the current protocol.
+func (s *Service) SpeaksProtocol(home federation.Region) bool {
+	return s.Exchange.PeerProtocol(home) >= federation.ProtocolInbox
 }
 
 // CheckPeer puts a queued question to its region, and returns the value for ledger.EndPeerCheck.Found.

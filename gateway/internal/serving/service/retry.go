@@ -35,10 +35,8 @@ func (s *Service) isLostRequest(ctx context.Context, key ledger.Request, id stri
 // retryCommand makes the command that gives a recovered payment its request. It has no offers, so it asks no payer.
 func (s *Service) retryCommand(key ledger.Request, id string, o *payment.Order) (*ledger.CreatePayment, error) {
 	c := newPaymentCommand(key, id, o)
+	c.InsuredYear = o.InsuredYear
 	var err error
-	if s.hasFormat(ledger.FormatWallet) {
-		c.InsuredYear = o.InsuredYear
-	}
 	c.Beneficiary, err = s.Vault.Person(o.Beneficiary, s.Vault.NewPersonNumber())
 	return c, err
 }

@@ -40,14 +40,11 @@ var (
 // call then continues.
 func (s *Service) Reverse(ctx context.Context, r *api.BillRequest) (api.BillOutcome, error) {
 	ctx = leader.ShareReads(ctx)
-	c, err := s.newBillCall(ctx, r)
-	if err != nil {
+	c := &billCall{BillRequest: r, s: s}
+	if err := c.findReversible(ctx); err != nil {
 		return api.BillOutcome{}, err
 	}
-	if err = c.findReversible(ctx); err != nil {
-		return api.BillOutcome{}, err
-	}
-	if err = c.takeReversalSteps(ctx); err != nil {
+	if err := c.takeReversalSteps(ctx); err != nil {
 		return api.BillOutcome{}, err
 	}
 	result, err := c.judgeReversal(ctx)

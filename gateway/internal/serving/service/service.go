@@ -12,7 +12,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
-	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -204,8 +203,6 @@ func (s *Service) Member(region string) bool {
 
 // today is the present day in Beijing.
 func (s *Service) today() date.Date { return date.Of(s.Now()) }
-
-func (s *Service) hasFormat(format int) bool { return s.Ledger.InForce().Format >= format }
 
 // Ready returns the reasons why this node is not ready, and warnings for its operators. An expired directory is only a
 // warning, since captures, releases and refunds go on.

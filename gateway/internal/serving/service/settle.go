@@ -67,10 +67,7 @@ var (
 // An error means that the result is not known yet. The platform then calls again, or reverses the request.
 func (s *Service) Settle(ctx context.Context, r *api.BillRequest, wait time.Duration) (api.BillOutcome, error) {
 	ctx = leader.ShareReads(ctx)
-	c, err := s.newBillCall(ctx, r)
-	if err != nil {
-		return api.BillOutcome{}, err
-	}
+	c := &billCall{BillRequest: r, s: s}
 	var rejection error
 	if !s.HasRequest(c.Key) {
 		rejection = c.beginPayment(ctx, wait)

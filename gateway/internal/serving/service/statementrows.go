@@ -22,22 +22,9 @@ import (
 	"gongji/gateway/internal/serving/exchange"
 )
 
-// checkFeedFormat rejects the features of this file, the optional notices and the feed until all nodes have them.
-func (s *Service) checkFeedFormat(field string) error {
-	if s.hasFormat(ledger.FormatWallet) {
-		return nil
-	}
-	return code.RefuseWith(code.NotSupported, field,
-		"This feature needs data format 7. Try again after the region has finished its upgrade.",
-		"此功能需要数据格式 7，请在本统筹区完成升级后重试。")
-}
-
-func (s *Service) checkStatementQuery(q ledger.StatementQuery) error {
+func checkStatementQuery(q ledger.StatementQuery) error {
 	valid := ledger.ValidMovementKey(q.After)
 	if q.Rows {
-		if err := s.checkFeedFormat("/view"); err != nil {
-			return err
-		}
 		_, valid = ledger.ParseRowKey(q.After)
 	}
 	if q.After != "" && !valid {
@@ -82,7 +69,7 @@ func (s *Service) gatherRows(
 		if err != nil {
 			return err
 		}
-		page, err := source.findRows(got.Body.GetStatementAnswer())
+		page, err := findRows(got.Body.GetStatementAnswer())
 		if err != nil {
 			return err
 		}
@@ -99,15 +86,10 @@ func (s *Service) gatherRows(
 	return fmt.Errorf("%w: the statement has too many pages", exchange.ErrUnreachable)
 }
 
-func (source *statementSource) findRows(answer *wirepb.StatementAnswer) (*wirepb.StatementRows, error) {
+func findRows(answer *wirepb.StatementAnswer) (*wirepb.StatementRows, error) {
 	switch page := answer.GetRows(); {
-	case answer == nil, page.GetMore() && len(page.GetRows()) == 0:
+	case page == nil, page.GetMore() && len(page.GetRows()) == 0:
 		return nil, errAnswer
-	case page == nil:
-		return nil, code.RefuseWith(code.NotSupported, "/view",
-			"The payer's region "+string(source.region)+" runs an older release without this view. "+
-				"Use the view movements, or set allow_missing.",
-			"共济人所在统筹区 "+string(source.region)+" 的版本较旧，不支持此视图。请改用 movements，或设置 allow_missing。")
 	case page.GetTooMany():
 		return nil, errTooManyRows()
 	default:

@@ -36,7 +36,7 @@ func (s *Service) Statement(
 	if err := s.checkHome(who.Region, "/person/region"); err != nil {
 		return client.Statement{}, err
 	}
-	err := s.checkStatementQuery(q)
+	err := checkStatementQuery(q)
 	if err != nil {
 		return client.Statement{}, err
 	}

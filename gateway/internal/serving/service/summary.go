@@ -57,7 +57,7 @@ func (s *Service) Summary(ctx context.Context, who person.Person) (client.Summar
 		switch err := sources[region].err; {
 		case errors.Is(err, exchange.ErrNotLeading), errors.Is(err, crypto.ErrAway):
 			return client.Summary{}, s.queryError(err, s.Self)
-		case err != nil && !errors.Is(err, exchange.ErrOlderPeer):
+		case err != nil:
 			out.Missing = append(out.Missing, region)
 		}
 	}
@@ -161,8 +161,6 @@ func (source *summarySource) completeSummary(g *client.GrantSummary) {
 		confirmSummary(g, state)
 	case !g.Usable:
 		g.Reason = explainCode(code.GrantNotActive).reason(code.GrantNotActive, g.Hotline)
-	case errors.Is(source.err, exchange.ErrOlderPeer):
-		g.Reason = summaryNotSupported.reason(code.NotSupported, g.Hotline)
 	default:
 		g.Reason = explainCode(code.RegionUnreachable).reason(code.RegionUnreachable, g.Hotline)
 	}

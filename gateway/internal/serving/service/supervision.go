@@ -21,9 +21,6 @@ var errFeedRecord = errors.New("service: a movement refers to a record that is m
 
 // Movements returns one page of the supervision feed. Each page that has movements is audited.
 func (s *Service) Movements(ctx context.Context, platform, cursor string, limit int) (client.MovementList, error) {
-	if err := s.checkFeedFormat(""); err != nil {
-		return client.MovementList{}, err
-	}
 	list, err := read(ctx, s, func(v ledger.View) (client.MovementList, error) { return s.readFeed(v, cursor, limit) })
 	if n := len(list.Movements); err == nil && n > 0 {
 		s.Audit("supervision_read", slog.String("platform", platform), slog.Uint64("first", list.Movements[0].Number),

@@ -69,7 +69,7 @@ func (s *Service) requestTicket(
 	}
 	ticket := response.Body.GetTicket()
 	matchesQuery := ticket != nil && ticket.GetPaymentId() == paymentID && ticket.GetVisitRegion() == string(s.Self)
-	if !matchesQuery {
+	if !matchesQuery || isForOtherYear(o, ticket) {
 		return nil, nil, s.queryError(errAnswer, region)
 	}
 	return ticket, response.Proof, nil

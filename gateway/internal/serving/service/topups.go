@@ -8,37 +8,11 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/lists"
 )
-
-// checkWalletFormat rejects a feature that nodes of the previous release would not understand.
-func (s *Service) checkWalletFormat(field string) error {
-	if s.hasFormat(ledger.FormatWallet) {
-		return nil
-	}
-	e := s.newRefusal(code.NotSupported)
-	e.Field = field
-	e.Detail = "Empty wallets, top-ups and monthly limits need data format 7, and this region has not finished its " +
-		"upgrade. Ask the region's operators."
-	e.DetailZH = "空钱包、追加额度和月度限额需要第 7 版数据格式，本统筹区尚未完成升级，请联系统筹区操作员。"
-	return e
-}
-
-// checkTermsFormat applies checkWalletFormat to the terms of a new grant.
-func (s *Service) checkTermsFormat(t grant.Terms) error {
-	switch {
-	case t.IsEmptyWallet():
-		return s.checkWalletFormat("/limit")
-	case t.MonthlyLimit > 0:
-		return s.checkWalletFormat("/monthly_limit")
-	}
-	return nil
-}
 
 // CreateTopUp adds an amount to the wallet of a grant that this region keeps. It waits a short while for an external
 // core system, and returns a top-up that is still requested if that system is slower.
@@ -76,9 +50,6 @@ func (s *Service) replayTopUp(ctx context.Context, key ledger.Request, refusal e
 // It returns the beneficiary's home.
 func (s *Service) prepareTopUp(ctx context.Context, c *ledger.MakeTopUp) (string, error) {
 	if err := s.checkGrantHome(c.GrantID); err != nil {
-		return "", err
-	}
-	if err := s.checkWalletFormat(""); err != nil {
 		return "", err
 	}
 	g, err := read(ctx, s, func(v ledger.View) (*ledger.GrantRecord, error) { return orNotFound(v.Grant(c.GrantID)) })

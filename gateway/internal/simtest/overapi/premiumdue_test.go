@@ -4,7 +4,6 @@ package overapi_test
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -12,8 +11,6 @@ import (
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
@@ -36,32 +33,18 @@ func (h *changingHome) FindPremium(context.Context, adapters.Person, string, int
 	return adapters.Premium{Paid: h.isPaid.Load(), HasDue: h.owesNothing.Load()}, nil
 }
 
-// removeWalletRules removes the keys that the older data formats reject.
-func removeWalletRules(_ federation.Region, rules *policy.Rules) {
-	rules.WalletRules = policy.WalletRules{}
-	rules.Sources = slices.DeleteFunc(slices.Clone(rules.Sources), func(s policy.Source) bool {
-		return slices.Contains(policy.WalletKeys(), s.Figure)
-	})
-}
-
-// withChangingHome is withTaxOffice with a changingHome. Only the home stays at the given format. 0 is the newest.
-func withChangingHome(t *testing.T, homeFormat int, act func(c *cashier, home *changingHome)) {
+// withChangingHome is withTaxOffice with a changingHome.
+func withChangingHome(t *testing.T, act func(c *cashier, home *changingHome)) {
 	t.Helper()
 	core := &refusingCore{SimCore: adaptertest.NewCore(0, time.Now, adaptertest.Faults{})}
 	home := &changingHome{homeCore: homeCore{SimCore: adaptertest.NewCore(0, time.Now, adaptertest.Faults{})}}
 	cores := map[federation.Region]adapters.Core{beijing: core, fuzhou: home}
-	config := regiontest.Config{Format: homeFormat, Cores: cores, Rules: removeWalletRules, NoInboxes: true}
-	withFederation(t, config, func(w *world) {
+	withFederation(t, regiontest.Config{Cores: cores, NoInboxes: true}, func(w *world) {
 		c := &cashier{
-			world: w, core: core,
+			world: w, core: core, at: shanghai,
 			son:    regiontest.NewEmployee("110000", "Son", 1, 0),
 			mother: regiontest.NewResident("350100", "Mother", 2),
 		}
-		for _, at := range []federation.Region{beijing, shanghai} {
-			c.at = at
-			c.put(&ledger.Upgrade{Format: ledger.FormatNewest})
-		}
-		passTime(time.Minute)
 		core.AddPerson(regiontest.CorePersonOf(c.son), adapters.Account{
 			Scheme: adapters.SchemeEmployee, Status: 1, Balance: sonsBalance, Opening: sonsBalance, Year: 2000,
 		})
@@ -79,7 +62,7 @@ func TestPaidPremiumOfASuspendedPerson(t *testing.T) {
 	for _, at := range []federation.Region{fuzhou, shanghai} {
 		t.Run(string(at), func(t *testing.T) {
 			t.Parallel()
-			withChangingHome(t, 0, func(c *cashier, home *changingHome) {
+			withChangingHome(t, func(c *cashier, home *changingHome) {
 				c.at = at
 				c.want("settle?wait=5", c.newPremiumBill(), paidInFull)
 				c.wantSpent(200_00)
@@ -94,7 +77,7 @@ func TestPaidPremiumOfASuspendedPerson(t *testing.T) {
 // another person's name.
 func TestWrongNameLearnsNothingOfAPremium(t *testing.T) {
 	t.Parallel()
-	withChangingHome(t, 0, func(c *cashier, _ *changingHome) {
+	withChangingHome(t, func(c *cashier, _ *changingHome) {
 		c.want("settle?wait=5", c.newPremiumBill(), paidInFull)
 		c.mother.Name = "Stranger"
 		for _, at := range []federation.Region{fuzhou, shanghai} {
@@ -112,7 +95,7 @@ func TestReleasingPremiumDoesNotHideTheCore(t *testing.T) {
 	for _, at := range []federation.Region{fuzhou, shanghai} {
 		t.Run(string(at), func(t *testing.T) {
 			t.Parallel()
-			withChangingHome(t, 0, func(c *cashier, home *changingHome) {
+			withChangingHome(t, func(c *cashier, home *changingHome) {
 				c.at = at
 				bill := c.newPremiumBill()
 				path := c.wantPayment(releasedPayment, bill, "held")
@@ -126,22 +109,6 @@ func TestReleasingPremiumDoesNotHideTheCore(t *testing.T) {
 			})
 		})
 	}
-}
-
-// TestOlderHomeAnswersForAnotherYear: the home ignores insured_year, and answers for the year of its own
-// season. If that premium is paid, the visit region cannot know whether it is the requested one.
-func TestOlderHomeAnswersForAnotherYear(t *testing.T) {
-	t.Parallel()
-	withChangingHome(t, ledger.FormatWallet-1, func(c *cashier, _ *changingHome) {
-		c.want("settle", changed(c.newPremiumBill(), "insured_year", 2000), "not_paid 200.00 0.00 0.00 not_supported")
-		c.want("settle?wait=5", c.newPremiumBill(), paidInFull)
-		for _, year := range []int{1999, 2000, 2001} {
-			bill := changed(c.newPremiumBill(), "insured_year", year)
-			c.wantPayment(releasedPayment, bill, "not_supported")
-			c.want("settle", bill, "invalid_request")
-			c.want("reverse", bill, "reversed 0.00 0.00 premium_unknown")
-		}
-	})
 }
 
 // TestPremiumWithShortfallIsPaidOnce: the tax office was told that the premium is paid, and the payer's

@@ -452,13 +452,3 @@ func TestGivingUpBesideAnotherPayment(t *testing.T) {
 		c.want("settle", c.again(other), "already_paid 0.00 0.00 190.00 amount_exceeds_self_borne")
 	})
 }
-
-// TestBillCallsWaitForTheUpgrade: a node of release 0.5.0 would stop at their commands.
-func TestBillCallsWaitForTheUpgrade(t *testing.T) {
-	t.Parallel()
-	withFederation(t, regiontest.Config{Format: ledger.FormatBills - 1}, func(w *world) {
-		c := &cashier{world: w, at: shanghai, mother: regiontest.NewResident("350100", "Mother", 2)}
-		c.want("settle", c.newBill(), "not_supported")
-		c.want("reverse", c.newBill(), "not_supported")
-	})
-}

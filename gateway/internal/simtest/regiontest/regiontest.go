@@ -55,7 +55,7 @@ type Config struct {
 	// ChecksCores makes a region stop if its core system lacks something, as a whole node does.
 	ChecksCores bool
 	Nodes       int // of each region; 0: one
-	Format      int // the data format in which the regions begin; 0: the newest
+	Format      int // the data format in which the logs begin, for tests that store old data; 0: the newest
 	// OwnRings gives every node a key ring of its own; its keys are copied when the federation is made.
 	OwnRings bool
 	// RotationRate is how many records a second a key rotation looks at; 0: the gateway's own.
@@ -489,10 +489,7 @@ func (f *Federation) PackParcel(from federation.Region, c federation.Content) ([
 		c.Time = f.config.Clock()
 	}
 	if c.Protocol == 0 {
-		c.Protocol = federation.Version
-		if f.Directory.HasInbox(from) {
-			c.Protocol = federation.ProtocolInbox
-		}
+		c.Protocol = federation.ProtocolInbox
 	}
 	return federation.Pack(f.Directory, f.Regions[from].Sealer, from, c)
 }
