@@ -20,9 +20,9 @@ func (s *Exchange) PeerProtocol(region federation.Region) uint16 {
 	return p.protocol
 }
 
-// isOutdated reports whether a message is a query or a response of an older protocol. Its sender may ignore a field that
-// decides about money, such as the insured year. Numbered messages of every protocol are applied, because they may have
-// waited in Kafka since before an upgrade, and because payments that have begun must end.
+// isOutdated reports whether a message is a query or a response of an older protocol. Its sender may ignore a field
+// that decides about money, such as the insured year. Numbered messages of every protocol are applied, because they may
+// have waited in Kafka since before an upgrade, and because payments that have begun must end.
 func isOutdated(h *federation.Header, m *federation.Message) bool {
 	return m.Class != federation.Numbered && h.Protocol < federation.ProtocolInbox
 }

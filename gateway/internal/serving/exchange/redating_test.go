@@ -138,8 +138,8 @@ func (w *days) signedText(day date.Date) string {
 	return text
 }
 
-// TestSignedDayCommitsToItsMovements: the signed digest is the documented hash chain, also over several pages. No
-// day is signed without that digest.
+// TestSignedDayCommitsToItsMovements: the signed digest is the documented hash chain, also over several pages.
+// No day is signed without that digest.
 func TestSignedDayCommitsToItsMovements(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
 		ctx, day := t.Context(), w.first-1

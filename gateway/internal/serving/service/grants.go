@@ -109,7 +109,7 @@ func (s *Service) grantCommand(ctx context.Context, key ledger.Request, r grant.
 		return nil, s.queryError(err, s.Self)
 	}
 	standing := known.Facts.Standing()
-	if key.Platform == ledger.ImportPlatform { // the log decides
+	if key.Platform == ledger.ImportPlatform { // the log decides about a suspended payer
 		standing = grant.IgnoreSuspension(standing)
 	}
 	if err = grant.CheckPayer(standing); err != nil {

@@ -10,8 +10,8 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// checkPremiumTicket rejects an amount that the home has found too high. It sets the order's insured year to
-// the one that the home has checked.
+// checkPremiumTicket rejects an amount that the home has found too high. It sets the order's insured year to the one
+// that the home has checked.
 func (s *Service) checkPremiumTicket(o *payment.Order, ticket *wirepb.Ticket) error {
 	year, refusal := int(ticket.GetInsuredYear()), code.Code(ticket.GetCode())
 	switch {
