@@ -219,9 +219,9 @@ func TestClearingRefusals(t *testing.T) {
 			}
 		}
 		w.wantTransfers("11>35 10.00 due", allThree...)
-		old := w.clearAt(beijing)
-		old.Ask = func(context.Context, federation.Region, []byte) ([]byte, error) { return nil, nil }
-		if absent := w.clearNow(old); !errors.Is(absent[fuzhou], clearing.ErrVersion) {
+		empty := w.clearAt(beijing)
+		empty.Ask = func(context.Context, federation.Region, []byte) ([]byte, error) { return nil, nil }
+		if absent := w.clearNow(empty); !errors.Is(absent[fuzhou], clearing.ErrForm) {
 			t.Error(absent)
 		}
 	})

@@ -199,10 +199,14 @@ func TestDayHealsByMessages(t *testing.T) {
 func TestDayRefusals(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
 		ctx, r := t.Context(), w.at(beijing)
-		data, _, err := r.Ask(ctx, shanghai, record.Encode(&ledger.DayAsk{Day: w.first - 1, Close: &ledger.ClosedDay{}}))
-		var tell ledger.DayTell
-		if w.Must(errors.Join(err, record.Decode(data, &tell))); tell.Refusal != string(reconcile.ErrSignature) {
-			t.Errorf("%+v", tell)
+		for want, closed := range map[reconcile.Error]*ledger.ClosedDay{
+			reconcile.ErrSignature: {Chain: make([]byte, 32)}, reconcile.ErrDowngrade: {},
+		} {
+			data, _, err := r.Ask(ctx, shanghai, record.Encode(&ledger.DayAsk{Day: w.first - 1, Close: closed}))
+			var tell ledger.DayTell
+			if w.Must(errors.Join(err, record.Decode(data, &tell))); tell.Refusal != string(want) {
+				t.Errorf("%+v, want %s", tell, want)
+			}
 		}
 		named, _, err := w.at(fuzhou).ExplainMovements(ctx, shanghai, regiontest.HoldOf(w.payInShanghai()))
 		if w.Must(err); named[0].There != named[0].Here {

@@ -1,6 +1,7 @@
 package service_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"gongji/adapters/adaptertest"
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/cluster/rotate"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
@@ -71,6 +73,20 @@ func (w *testFederation) upgradeAll() {
 		if _, err := r.Put(w.t.Context(), &ledger.Upgrade{Format: ledger.FormatNewest}); err != nil {
 			w.t.Fatal(err)
 		}
+	}
+}
+
+// runStartChecks runs a new Rotator for a few looks, as a node does after it was started with a new release.
+func (w *testFederation) runStartChecks(r *regiontest.Region) {
+	w.t.Helper()
+	ctx, cancel := context.WithTimeout(w.t.Context(), 3*r.Rotator.Timing.Look)
+	defer cancel()
+	started, err := rotate.New(r.Rotator.Deps)
+	if err == nil {
+		err = started.Run(ctx)
+	}
+	if err != nil {
+		w.t.Fatal(err)
 	}
 }
 
@@ -204,7 +220,7 @@ func TestDuplicatesAreReported(t *testing.T) {
 		}
 		w.storeRenewalAsWritten(old, renewed)
 		w.upgradeAll()
-		letPass(3 * time.Second)
+		w.runStartChecks(w.bj)
 		causes := w.listDuplicates(w.bj)
 		if len(causes) != 1 || !strings.Contains(causes[0], "何** H********01") || !strings.Contains(causes[0], "H******09") {
 			t.Errorf("the alarms: %q", causes)

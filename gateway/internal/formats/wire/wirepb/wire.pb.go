@@ -3795,7 +3795,7 @@ type TraceAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Events        []*TraceEvent          `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
 	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`  // there are more than an answer holds
-	Found         *Found                 `protobuf:"bytes,3,opt,name=found,proto3" json:"found,omitempty"` // answers a search; a region of an older version leaves it out
+	Found         *Found                 `protobuf:"bytes,3,opt,name=found,proto3" json:"found,omitempty"` // answers a search
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4144,7 +4144,7 @@ type LinkTell struct {
 	Numbers       *LinkNumbers           `protobuf:"bytes,1,opt,name=numbers,proto3" json:"numbers,omitempty"`
 	Things        []*LinkThing           `protobuf:"bytes,2,rep,name=things,proto3" json:"things,omitempty"`
 	Next          string                 `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"` // of a list; empty at its end
-	Day           []byte                 `protobuf:"bytes,70,opt,name=day,proto3" json:"day,omitempty"`  // a ledger.DayTell; a region of an older version leaves it out
+	Day           []byte                 `protobuf:"bytes,70,opt,name=day,proto3" json:"day,omitempty"`  // a ledger.DayTell
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
