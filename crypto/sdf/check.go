@@ -59,7 +59,7 @@ func (d *Device) Check() ([]Timing, error) {
 	for _, step := range []struct {
 		name string
 		key  testedKey
-	}{{"SM2 verify", d.signed}, {"SM4 key import", d.own}, {"SM4-GCM " + GCMFromECB, &dataKey{wrappedKey: d.own}}} {
+	}{{"SM2 verify", d.signed}, {"SM4 key import", d.own}, {"SM4-GCM ecb", &dataKey{wrappedKey: d.own}}} {
 		timing, err := d.measure(step.name, step.key)
 		if err != nil {
 			return passed, err

@@ -7,12 +7,6 @@ import (
 	"time"
 )
 
-// Values of Config.GCM. Both have the same effect: GCM is built from SDF_Encrypt.
-const (
-	GCMFromECB = "ecb"
-	GCMAuthEnc = "auth_enc"
-)
-
 // sm4CBC is the ID of SM4 in CBC mode in GM/T 0006.
 const sm4CBC = 0x402
 
@@ -34,8 +28,7 @@ const (
 // Algorithms has the library's algorithm IDs.
 type Algorithms struct {
 	SM4ECB     uint32 `yaml:"sm4_ecb"`
-	KEK        uint32 `yaml:"kek"`     // If it is 0, keys are wrapped in CBC mode, or else with SM4ECB.
-	SM4GCM     uint32 `yaml:"sm4_gcm"` // It has no effect.
+	KEK        uint32 `yaml:"kek"` // If it is 0, keys are wrapped in CBC mode, or else with SM4ECB.
 	SM2Sign    uint32 `yaml:"sm2_sign"`
 	SM2Encrypt uint32 `yaml:"sm2_encrypt"`
 }
@@ -51,7 +44,6 @@ type Config struct {
 	KEKIndex   uint32        `yaml:"kek_index"`
 	Sessions   int           `yaml:"sessions"`
 	Timeout    time.Duration `yaml:"timeout"`
-	GCM        string        `yaml:"gcm"`
 	Decrypt    string        `yaml:"decrypt"`
 	Algorithms Algorithms    `yaml:"algorithms"`
 }
@@ -59,8 +51,8 @@ type Config struct {
 // DefaultConfig fits a device of the 2012 edition without extensions, with the algorithm IDs of GM/T 0006.
 func DefaultConfig() Config {
 	return Config{
-		KEKIndex: 1, Sessions: 8, Timeout: 2 * time.Second, GCM: GCMFromECB, Decrypt: DecryptSoftware,
-		Algorithms: Algorithms{SM4ECB: 0x401, SM4GCM: 0x02000400, SM2Sign: 0x20200, SM2Encrypt: 0x20800},
+		KEKIndex: 1, Sessions: 8, Timeout: 2 * time.Second, Decrypt: DecryptSoftware,
+		Algorithms: Algorithms{SM4ECB: 0x401, SM2Sign: 0x20200, SM2Encrypt: 0x20800},
 	}
 }
 
@@ -75,8 +67,6 @@ func (c *Config) Validate() error {
 		return refuseSetup("sessions must be from 1 to %d", "sessions 须为 1 至 %d", sessionsMax)
 	case c.Timeout < timeoutMin || c.Timeout > timeoutMax:
 		return refuseSetup("timeout must be from %s to %s", "timeout 须为 %s 至 %s", timeoutMin, timeoutMax)
-	case c.GCM != GCMFromECB && c.GCM != GCMAuthEnc:
-		return refuseSetup("gcm must be ecb or auth_enc", "gcm 须为 ecb 或 auth_enc")
 	case !slices.Contains([]string{DecryptSoftware, DecryptIndex, DecryptIndexAlg, DecryptAlgIndex}, c.Decrypt):
 		return refuseSetup("decrypt must be software, index, index_alg or alg_index",
 			"decrypt 须为 software、index、index_alg 或 alg_index")

@@ -27,13 +27,13 @@ var (
 )
 
 func TestDeviceContract(t *testing.T) {
-	type variant struct{ defines, gcm, decrypt string }
+	type variant struct{ defines, decrypt string }
 	variants := map[string]variant{
-		"2012": {"ONLY_WRAP=SM4_ECB", sdf.GCMFromECB, sdf.DecryptSoftware},
-		"2023": {"ONLY_WRAP=SM4_CBC DECRYPT_INDEX_ALG", sdf.GCMAuthEnc, sdf.DecryptIndexAlg},
+		"2012": {"ONLY_WRAP=SM4_ECB", sdf.DecryptSoftware},
+		"2023": {"ONLY_WRAP=SM4_CBC DECRYPT_INDEX_ALG", sdf.DecryptIndexAlg},
 	}
 	if *otherLibrary != "" {
-		variants = map[string]variant{"other": {"", sdf.GCMFromECB, *otherDecrypt}}
+		variants = map[string]variant{"other": {"", *otherDecrypt}}
 	}
 	for name, v := range variants {
 		t.Run(name, func(t *testing.T) {
@@ -41,7 +41,7 @@ func TestDeviceContract(t *testing.T) {
 			cryptotest.RunKeeperContract(t, emm.New(), func(t *testing.T) crypto.KeyKeeper {
 				t.Helper()
 				s := newSite(t, library)
-				s.conf.GCM, s.conf.Decrypt = v.gcm, v.decrypt
+				s.conf.Decrypt = v.decrypt
 				return s.serve(4).keys
 			})
 		})

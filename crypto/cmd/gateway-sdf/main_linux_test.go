@@ -67,7 +67,8 @@ func TestModuleProgram(t *testing.T) {
 	must(0, os.Mkdir(m.path("keys"), 0o700))
 	for _, bad := range []struct{ library, more, cause string }{
 		{"absent.so", "", "absent.so"},
-		{m.library, "gcm: cbc", "gcm must be"},
+		{m.library, "gcm: ecb\nsm4_gcm: 1", "field sm4_gcm not found"}, // It is retired only in algorithms.
+		{m.library, "gcm: ecb\nsessions: 0", "sessions must be"},
 		{m.library, "decrypt: index", "does not export SDF_InternalDecrypt_ECC"},
 		{m.library, "decrypt: auto", "decrypt must be"},
 		{m.library, "session: 4", "field session not found"},

@@ -35,6 +35,28 @@ type settings struct {
 	UIDs           []int  `yaml:"uids"`
 }
 
+// retiredKeys has the ends of the decoder's errors for the keys that earlier releases accepted: gcm and
+// algorithms.sm4_gcm. Whatever their values, the device encrypts the same data with the same keys.
+var retiredKeys = []string{
+	"field gcm not found in type main.settings",
+	"field sm4_gcm not found in type sdf.Algorithms",
+}
+
+// dropRetired removes the retired keys from an error of the decoder, which has read all other keys nevertheless.
+func dropRetired(err error) error {
+	list, ok := errors.AsType[*yaml.TypeError](err)
+	if !ok {
+		return err
+	}
+	list.Errors = slices.DeleteFunc(list.Errors, func(problem string) bool {
+		return slices.ContainsFunc(retiredKeys, func(end string) bool { return strings.HasSuffix(problem, end) })
+	})
+	if len(list.Errors) == 0 {
+		return nil
+	}
+	return list
+}
+
 func decodeSettings(path string, s *settings) error {
 	file, err := os.Open(path)
 	if err != nil {
@@ -49,7 +71,7 @@ func decodeSettings(path string, s *settings) error {
 	}
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	decoder.KnownFields(true)
-	if err = decoder.Decode(s); err != nil && !errors.Is(err, io.EOF) {
+	if err = dropRetired(decoder.Decode(s)); err != nil && !errors.Is(err, io.EOF) {
 		if strings.Contains(err.Error(), "time.Duration") {
 			return errors.New("timeout needs a unit, as in 2s / timeout 须带单位，如 2s")
 		}
