@@ -119,15 +119,23 @@ func (r *certifiedRegion) connect(p *testNode) *client.Client {
 	return c
 }
 
+// hasDaysLeft reports whether the metrics give a certificate of region 110000 between days and days+1.
+func (p *testNode) hasDaysLeft(kind, name string, days int) bool {
+	series := fmt.Sprintf(`gongji_certificate_left_seconds{kind=%q,member="110000",name=%q,use=""} `, kind, name)
+	_, value, _ := strings.Cut(string(p.askAPI("/metrics")), series)
+	var seconds float64
+	_, err := fmt.Sscan(value, &seconds)
+	return err == nil && int(seconds/(24*time.Hour).Seconds()) == days
+}
+
 // awaitDays waits until every node reports that something has between days and days+1 left.
 func (r *certifiedRegion) awaitDays(kind string, days int) {
 	r.t.Helper()
 	for _, p := range r.nodes {
 		name := map[string]string{"node": p.cfg.NodeID, "platform": "hospital"}[kind]
-		metric := fmt.Sprintf(`gongji_certificate_days_left{kind=%q,name=%q,region="110000",use=""} %d.`, kind, name, days)
-		until(r.t, metric, func() bool {
+		until(r.t, fmt.Sprint(kind, " has ", days, " days left"), func() bool {
 			_, _ = p.node.CatchUp(r.t.Context()) // The directory expires in this test.
-			return strings.Contains(string(p.askAPI("/metrics")), metric)
+			return p.hasDaysLeft(kind, name, days)
 		})
 	}
 }
@@ -158,8 +166,8 @@ func TestCertificatesAreRenewed(t *testing.T) {
 	r.clock.by.Store(680 * day)
 	r.awaitDays("node", 729)
 	r.awaitDays("platform", 49)
-	if metrics := string(r.nodes[0].askAPI("/metrics")); strings.Count(metrics, `days_left{kind="online_ca"`) != 2 ||
-		strings.Count(metrics, `days_left{kind="root_ca"`) != 2 || strings.Contains(metrics, `_authority",name=`) {
+	if metrics := string(r.nodes[0].askAPI("/metrics")); strings.Count(metrics, `seconds{kind="online_ca"`) != 2 ||
+		strings.Count(metrics, `seconds{kind="root_ca"`) != 2 || strings.Contains(metrics, `_authority",member=`) {
 		t.Error("each of the four CAs must be listed once")
 	}
 	r.run("check --key @h API", "expires soon")

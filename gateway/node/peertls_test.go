@@ -46,15 +46,14 @@ func TestExpiredPeerCertificate(t *testing.T) {
 	ca = newAuthority(t, f.dir)
 	ca.issueUntil(t, nodes[0], time.Now().Add(60*day))
 	ca.issueUntil(t, nodes[1], time.Now().Add(61*day))
-	for i, days := range []string{"59.9", "60.9"} {
+	for i, days := range []int{59, 60} {
 		p := nodes[i]
-		metric := `gongji_certificate_days_left{kind="node",name="` + p.cfg.NodeID + `",region="110000",use=""} ` + days
 		until(t, "ready, with the new end", func() bool {
-			return p.readReadiness().Ready && strings.Contains(string(p.askAPI("/metrics")), metric)
+			return p.readReadiness().Ready && p.hasDaysLeft("node", p.cfg.NodeID, days)
 		})
 		r := p.readReadiness()
 		if r.hasWarning("of node "+p.cfg.NodeID) != (i == 0) || !r.hasWarning("node_authority") || r.hasWarning("reject") {
-			t.Errorf("%s days before the end: %+v", days, r)
+			t.Errorf("%d days before the end: %+v", days, r)
 		}
 	}
 }

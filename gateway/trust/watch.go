@@ -52,7 +52,6 @@ type WatchConfig struct {
 // for the status, and as audited events 60, 30, 7, 1 and 0 days before. Safe for concurrent use.
 type Watch struct {
 	config WatchConfig
-	days   *prometheus.Desc
 	left   *prometheus.Desc
 
 	mu            sync.Mutex
@@ -66,9 +65,7 @@ var _ prometheus.Collector = (*Watch)(nil)
 
 // NewWatch makes a Watch, and registers its metrics.
 func NewWatch(config WatchConfig, registry prometheus.Registerer) (*Watch, error) {
-	w := &Watch{config: config, warningCounts: map[Expiry]int{}, days: prometheus.NewDesc("gongji_certificate_days_left",
-		"The same as gongji_certificate_left_seconds, in days. It is kept for existing alert rules.",
-		[]string{"kind", "region", "name", "use"}, nil)}
+	w := &Watch{config: config, warningCounts: map[Expiry]int{}}
 	w.left = prometheus.NewDesc("gongji_certificate_left_seconds",
 		"Time until expiry, negative afterwards. The runbook of GongjiEndsSoon lists the kinds.",
 		[]string{"kind", "member", "name", "use"}, nil)
@@ -165,7 +162,6 @@ func relevantExpiries(d *federation.Directory, self federation.Region, peers []f
 
 // Describe announces the metric.
 func (w *Watch) Describe(out chan<- *prometheus.Desc) {
-	out <- w.days
 	out <- w.left
 }
 
@@ -179,7 +175,6 @@ func (w *Watch) Collect(out chan<- prometheus.Metric) {
 			continue
 		}
 		seen[labels] = true
-		out <- prometheus.MustNewConstMetric(w.days, prometheus.GaugeValue, e.DaysLeft(now), labels[:]...)
 		out <- prometheus.MustNewConstMetric(w.left, prometheus.GaugeValue, e.At.Sub(now).Seconds(), labels[:]...)
 	}
 }

@@ -63,7 +63,7 @@ func TestWatch(t *testing.T) {
 	}
 	clock = now
 	families, err := registry.Gather()
-	if err != nil || len(families) != 2 || len(families[0].GetMetric()) != 6 {
+	if err != nil || len(families) != 1 || len(families[0].GetMetric()) != 6 {
 		t.Errorf("%v (%v), want four keys, an authority and a list", families, err)
 	}
 }

@@ -144,8 +144,8 @@ func checkMetrics(p *province) {
 			p.t.Errorf("%s stands %d times in the metrics", want, n)
 		}
 	}
-	if !strings.Contains(text, `days_left{exported_region="350200"`) || strings.Contains(p.read("log"), "gathering") {
-		p.t.Error("metrics with a label region of their own are lost")
+	if !strings.Contains(text, `left_seconds{kind="key",member="350200"`) || strings.Contains(p.read("log"), "gathering") {
+		p.t.Error("the metrics of a node's certificates are lost")
 	}
 }
 

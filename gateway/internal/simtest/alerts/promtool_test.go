@@ -123,12 +123,10 @@ func play(t *testing.T, nodes int, story func(w *world)) {
 	}
 }
 
-// lintMetrics lets one finding pass: that name is released, and gongji_certificate_left_seconds stands beside it.
 func lintMetrics(t *testing.T, text string) {
-	const released = `gongji_certificate_days_left use base unit "seconds" instead of "days"`
 	lint := exec.CommandContext(t.Context(), "promtool", "check", "metrics")
 	lint.Stdin = strings.NewReader(text)
-	if out, err := lint.CombinedOutput(); strings.TrimSpace(string(out)) != released {
+	if out, err := lint.CombinedOutput(); err != nil {
 		t.Errorf("promtool check metrics: %v\n%s", err, out)
 	}
 }
