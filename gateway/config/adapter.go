@@ -65,8 +65,7 @@ type Postgres struct {
 	Account string `yaml:"account"`
 	Take    string `yaml:"take"`
 	Give    string `yaml:"give"`
-	// PremiumPaid and PayPremium let the region collect premiums by mandate. Older releases reject these keys, so they
-	// are not written if they are empty.
+	// PremiumPaid and PayPremium let the region collect premiums by mandate.
 	PremiumPaid string `yaml:"premium_paid,omitempty"`
 	PayPremium  string `yaml:"pay_premium,omitempty"`
 }

@@ -1,8 +1,9 @@
 // Package config reads and validates the configuration of one gateway node. The configuration is a single YAML file,
 // which the node reads once at startup.
 //
-// Parsing is strict. Unknown fields, duplicate fields and values of the wrong type are rejected. Validate reports all
-// problems together, each with its field name. An optional field that is omitted gets a working default (see Default).
+// Parsing is strict. Unknown fields, duplicate fields and values of the wrong type are rejected, except for the
+// retired keys of earlier releases (retired.go). Validate reports all problems together, each with its field name.
+// An optional field that is omitted gets a working default (see Default).
 // Relative paths are resolved against the folder of the configuration file. docs/gateway.example.yaml describes every
 // field. docs/reference/configuration.md is generated from that file and from its translation in zh.txt.
 //
@@ -13,6 +14,7 @@ package config
 //go:generate go test . -count=1 -run ^TestReferenceIsCurrent$ -rewrite
 
 import (
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -95,10 +97,10 @@ type Config struct { //nolint:recvcheck // Only the methods that change paths ne
 	Retention Retention `yaml:"retention"` // when old data expires
 
 	// SetupFile has the plan that two security officers approved when the region was created. It is imported once.
-	// Older releases reject the key, so it is not written if it is empty.
 	SetupFile string `yaml:"setup_file,omitempty"`
 
 	misleading []Misleading
+	retired    []Retired
 }
 
 // Listen is where a node listens, as host:port.
@@ -249,8 +251,7 @@ type Audit struct {
 // Evidence says where the archives of evidence stand. Every node writes them, and keeps them until they expire.
 type Evidence struct {
 	ArchiveDir string `yaml:"archive_dir"` // files; empty: evidence below data_dir
-	// KeepDays is how long evidence stays in the state. With 0, it stays until all nodes have its archive. Older
-	// releases reject 0, so it is not written.
+	// KeepDays is how long evidence stays in the state. With 0, it stays until all nodes have its archive.
 	KeepDays        int `yaml:"keep_days,omitempty"`
 	ArchiveMessages int `yaml:"archive_messages"` // an archive is closed when the day is over, or after so many
 }
@@ -330,6 +331,15 @@ func Load(path string) (Config, error) {
 	if err != nil {
 		return Config{}, err
 	}
+	return c, locate(path, cmp.Or(c.rejectRetired(), c.Validate()))
+}
+
+// LoadForRestore is Load, but never fails for a retired key. The file may come from a backup of any release.
+func LoadForRestore(path string) (Config, error) {
+	c, err := loadFile(path)
+	if err != nil {
+		return Config{}, err
+	}
 	return c, locate(path, c.Validate())
 }
 
@@ -380,10 +390,13 @@ func readText(path string) ([]byte, error) {
 	return textfile.DecodeText(text)
 }
 
-// Read reads the file over the defaults and does no more: relative paths stay, nothing is
+// keyDelimiter is in no name, so that names with dots are not paths.
+const keyDelimiter = "\x00"
+
+// Read reads the file over the defaults, and drops the retired keys. Relative paths stay, and nothing is
 // validated. Load is what a node uses.
 func Read(path string) (Config, error) {
-	k := koanf.New("\x00") // no delimiter: names with dots are not paths
+	k := koanf.New(keyDelimiter)
 	text, err := readText(path)
 	if err == nil {
 		err = k.Load(fileText(text), yaml.Parser())
@@ -391,6 +404,7 @@ func Read(path string) (Config, error) {
 	if err != nil {
 		return Config{}, fmt.Errorf("%w: %s: %w", ErrInvalid, path, err)
 	}
+	retired := dropRetired(k)
 	if err = rejectFractions("", k.Raw()); err != nil {
 		return Config{}, fmt.Errorf("%w: %s: %w", ErrInvalid, path, addLines(text, err))
 	}
@@ -406,7 +420,7 @@ func Read(path string) (Config, error) {
 	if err != nil {
 		return Config{}, fmt.Errorf("%w: %s: %w", ErrInvalid, path, addLines(text, explainDecoding(err)))
 	}
-	c.misleading = findMisleading(text, c)
+	c.misleading, c.retired = findMisleading(text, c), retired
 	return c, nil
 }
 

@@ -33,7 +33,7 @@ type Platform struct {
 	CertDigest  string `yaml:"certificate_digest"`
 	CertSubject string `yaml:"certificate_subject"`
 	// Institutions has the codes under which the key may pay, or only all. An empty list also allows all.
-	Institutions []string `yaml:"institutions,omitempty"` // Release 0.4.0 rejects the key.
+	Institutions []string `yaml:"institutions,omitempty"`
 }
 
 // Granted are the roles that the platform has, whichever field says so.

@@ -1,0 +1,60 @@
+package config
+
+// This file has the keys that a release has accepted, and that no longer have an effect. Backups contain the
+// configuration, so it is stored data, and a row must never be removed.
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/knadh/koanf/v2"
+
+	"gongji/internal/bilingual"
+)
+
+// retiredKeys lists each key with the values for which today's behavior is the same or stricter, and with the upgrade
+// step. A key without a value is always harmless. A key inside a list cannot be named here.
+var retiredKeys = []struct {
+	key      string
+	harmless []string
+	step     bilingual.Text
+}{
+	{"admin_tls.min_tls", []string{"", "1.2", "1.3"}, bilingual.Text{
+		EN: "remove the key, because the admin listener always requires TLS 1.3",
+		ZH: "管理端口始终要求 TLS 1.3，请删除此项",
+	}},
+}
+
+// Retired is a key that was dropped from the file.
+type Retired struct {
+	Key  string
+	Step bilingual.Text // what the operator should do
+	// IsHarmless means that today's behavior is the same as the value asks for, or stricter. Load rejects any other.
+	IsHarmless bool
+}
+
+// ListRetired returns the retired keys of the file from which the configuration was read.
+func (c Config) ListRetired() []Retired { return slices.Clone(c.retired) }
+
+func dropRetired(k *koanf.Koanf) []Retired {
+	var found []Retired
+	for _, r := range retiredKeys {
+		if path := strings.ReplaceAll(r.key, ".", keyDelimiter); k.Exists(path) {
+			value := k.Get(path)
+			found = append(found, Retired{r.key, r.step, value == nil || slices.Contains(r.harmless, fmt.Sprint(value))})
+			k.Delete(path)
+		}
+	}
+	return found
+}
+
+// rejectRetired returns ErrInvalid with the upgrade step of each retired key that is not harmless.
+func (c Config) rejectRetired() error {
+	var p problems
+	for _, r := range c.retired {
+		p.checkPair(r.IsHarmless, r.Key, "is retired, and its value cannot be honored: "+r.Step.EN,
+			"此配置项已停用，其取值无法生效："+r.Step.ZH)
+	}
+	return p.err()
+}

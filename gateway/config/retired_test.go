@@ -1,0 +1,49 @@
+package config_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"gongji/gateway/config"
+	"gongji/internal/bilingual"
+)
+
+// TestRetiredKeys (R-24): a node starts if today's behavior is the same or stricter, and otherwise names the upgrade
+// step. A restore reads every value, and writes a file that the node accepts.
+func TestRetiredKeys(t *testing.T) {
+	t.Parallel()
+	for value, isHarmless := range map[string]bool{
+		"": true, `""`: true, `"1.3"`: true, "1.3": true, `"1.2"`: true, `"1.4"`: false, "[1]": false,
+	} {
+		path := filepath.Join(t.TempDir(), "gateway.yaml")
+		save := func(text string) {
+			if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		save(strings.Replace(readFile(t, sample), "\n\naudit:", "\n  min_tls: "+value+"\n\naudit:", 1))
+		_, err := config.Load(path)
+		if (err == nil) != isHarmless || err != nil && !namesStep(err) {
+			t.Errorf("%s: %v", value, err)
+		}
+		c, err := config.LoadForRestore(path)
+		if got := c.ListRetired(); err != nil || len(got) != 1 || c.AdminTLS.MinTLS != "" || c.RejectMisleading() != nil {
+			t.Fatalf("%s: a restore finds %v, %v", value, got, err)
+		}
+		c, err = config.Read(path) // as the restore of a whole region does
+		text, failed := c.EncodeChanges()
+		save(string(text))
+		if c, unread := config.Load(path); errors.Join(err, failed, unread) != nil || len(c.ListRetired()) > 0 {
+			t.Errorf("%s: after a restore: %v, %v", value, c.ListRetired(), errors.Join(err, failed, unread))
+		}
+	}
+}
+
+func namesStep(err error) bool {
+	text := bilingual.Describe(err)
+	return errors.Is(err, config.ErrInvalid) && strings.Contains(text.EN, ": admin_tls.min_tls: ") &&
+		strings.Contains(text.EN, "remove the key") && strings.Contains(text.ZH, "请删除此项")
+}
