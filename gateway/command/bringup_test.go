@@ -223,7 +223,7 @@ func TestNodeCheck(t *testing.T) {
 	r.joinRegion()
 	const good = " --config @110000/n1/gateway.yaml"
 	r.mustRefuse("check"+good, `FAIL +kafka.*right\n.*gongji.directory.*kafka needs`)
-	r.must("kafka needs --make --replicas 1 --mechanism plain --admin-user admin --password-file @one" + good)
+	r.must("kafka needs --make --replicas 1 --mechanism plain --admin-user admin --admin-password-file @one" + good)
 	// Not must: the disk of this machine may be full.
 	_, _ = r.want("check"+good, "ok +files", "ok +tls", "ok +directory", "ok +keys", "ok +officers",
 		`warn +kafka.*topic\n.*gongji.in.310000`, "ok +core", "ok +roots .*n1, 2 of 2",
@@ -294,7 +294,7 @@ func TestCommandsUseDirectoryInForce(t *testing.T) {
 	r := newTrial(t)
 	r.joinRegion()
 	const good = " --config @110000/n1/gateway.yaml"
-	const create = "kafka needs --make --replicas 1 --mechanism plain --admin-user admin --password-file @one" + good
+	const create = "kafka needs --make --replicas 1 --mechanism plain --admin-user admin --admin-password-file @one" + good
 	r.must("kafka needs"+good, "gongji.directory cannot be read", "gongji.in.110000")
 	r.must(create, "2 topics")
 
@@ -330,13 +330,12 @@ func TestCommandsUseDirectoryInForce(t *testing.T) {
 	r.must("kafka needs"+cut, "gongji.110000.350100")
 }
 
-// serveStatus is a node that tells a status to the session "token".
+// serveStatus is a node that returns a status to a session. It is ready and has no problems, unless status says so.
 func serveStatus(t *testing.T, status string) string {
 	t.Helper()
+	status = `{"readiness":{"ready":true},"health":{},` + status[1:]
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-		if q.URL.Path == "/readyz" {
-			_, _ = fmt.Fprint(w, `{"ready":true,"warnings":["a quota"]}`)
-		} else if q.Header.Get("Authorization") == "Bearer token" {
+		if q.Header.Get("Authorization") == "Bearer token" {
 			_, _ = fmt.Fprint(w, status)
 		}
 	}))
@@ -377,22 +376,24 @@ func TestRegionStatus(t *testing.T) {
 	r := &trial{t: t, dir: t.TempDir()}
 	r.write("session", "token")
 	day := func(n int) string { return time.Now().AddDate(0, 0, n).Format(time.RFC3339) }
-	leader := serveStatus(t, `{"version":"v2","log":{"id":"a","state":"leader","lag":{"b":7},"peers":["a","b","c"]},
-		"directory":{"threshold":1,"roots":3},
-		"core":{"kind":"rest","state":"away","cause":"timeout"},"expiries":[{"name":"k1","not_after":"`+day(9)+`"}],
-		"peers":[{"region":"310000","reachable":true},{"region":"350100","stopped":"restored"},{"region":"440100"}]}`)
-	follower := func(lead, address string) string {
+	leader := `{"version":"v2","log":{"id":"a","state":"leader","lag":{"b":7},"peers":["a","b","c"]},
+		"readiness":{"ready":true,"warnings":["a quota"]},
+		"findings":[{"step":"roots","what":{"en":"one signature is enough"},"seen":"a: 1/3"}],
+		"core":{"kind":"rest","state":"away","cause":"timeout"},"expiries":[{"name":"k1","not_after":"` + day(9) + `"}],
+		"peers":[{"region":"310000","reachable":true},{"region":"350100","stopped":"restored"},{"region":"440100"}]}`
+	follower := func(lead, others string) string {
 		return "status --session @session --admin " + serveStatus(t, `{"version":"v1","leader":"`+lead+`",
 			"log":{"id":"b","state":"follower"},"core":{"kind":"rest","state":"answers"},"peers":[{"region":"310000"}],
 			"backup":{"at":"`+day(-2)+`","state_at":"`+day(-2)+`","target":"there"},
 			"expiries":[{"kind":"node","name":"b","not_after":"`+day(5)+`"}],
-			"members":[{"id":"a","voter":true,"admin":"`+address+`"},{"id":"b","voter":true}]}`)
+			"members":[{"id":"a","voter":true},{"id":"b","voter":true}],"health":{"others":[`+others+`]}}`)
 	}
 	r.mustRefuse(follower("a", leader), "ok +leader .*: a", "ok +node .*a, leader, version v2", "version v1.*lag 7",
 		"does not respond to the leader: c", "ok +link .*310000", "FAIL +link .*restored", "unreachable: 440100",
 		"FAIL +core .*timeout", "warn +backup .*there", "expires soon.*k1", "expires soon.*node b", "warn +ready .*a quota",
 		"warn +roots .*: a: 1/3")
-	otherHost := strings.Replace(leader, "127.0.0.1", "localhost", 1) // gets no token in clear
-	r.must(follower("a", otherHost), "could not be queried: a", "link .*is unknown")
+	r.must(follower("a", ""), "could not be queried: a", "link .*is unknown")
 	r.mustRefuse(follower("", ""), "FAIL +leader")
+	r.mustRefuse("status --session @session --admin "+serveStatus(t, `{"log":{"id":"a"},"health":null}`),
+		"runs a release before 0.6.0")
 }

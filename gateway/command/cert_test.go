@@ -64,7 +64,7 @@ func (k testPKI) mustFail(why string, args ...string) {
 }
 
 func (k testPKI) with(name string, args ...string) []string {
-	return append(args, "--keys", k.path(name), "--kek", k.path(name+".kek"))
+	return append(args, "--keys", k.path(name), "--kek-file", k.path(name+".kek"))
 }
 
 func newPKI(t *testing.T) testPKI {
@@ -125,7 +125,7 @@ func TestCertRefuses(t *testing.T) {
 			"--out", k.dir, k.path("region.csr"))...)
 	k.mustFail("--region", k.with("region", "csr", "--region", "3501", "--out", k.path("x"))...)
 	k.mustFail("no encryption key", k.with("ca", "csr", "--region", "350100", "--out", k.path("x"))...)
-	k.mustFail("--kek", "csr", "--keys", k.path("region"), "--region", "350100", "--out", k.path("x"))
+	k.mustFail("--kek-file", "csr", "--keys", k.path("region"), "--region", "350100", "--out", k.path("x"))
 	notes := k.path("notes.txt")
 	if err := os.WriteFile(notes, []byte("no certificate\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -65,7 +65,7 @@ func (c externalCA) expect(want, line string) string {
 // TestExternalCA (R-28) takes a CA's response into the directory, and a revocation out of its large list.
 func TestExternalCA(t *testing.T) {
 	t.Parallel()
-	const name, keys = "示例省示例土家族苗族自治州医疗保障基金管理服务中心", " --keys @110000 --kek @110000.kek"
+	const name, keys = "示例省示例土家族苗族自治州医疗保障基金管理服务中心", " --keys @110000 --kek-file @110000.kek"
 	c, key := externalCA{testOffice: newTestOffice(t)}, valueOf(emm.New().Generate())
 	c.terms = cert.Terms{NotBefore: c.now.Add(-time.Hour), NotAfter: c.now.AddDate(3, 0, 0)}
 	root := valueOf(cert.NewRoot(key, cert.Name{Common: "Public CA"}, c.terms, 0))
@@ -73,7 +73,7 @@ func TestExternalCA(t *testing.T) {
 	c.writeFile("root.der", string(root))
 	c.deliver("110000", name)
 	c.expect("--out", "cert import-key @110000.response"+keys)
-	c.expect("no key can decrypt", "cert import-key @110000.response --out @new --keys @310000 --kek @310000.kek")
+	c.expect("no key can decrypt", "cert import-key @110000.response --out @new --keys @310000 --kek-file @310000.kek")
 	line := "cert import-key @110000.response --out @new" + keys
 	c.expect(c.expect("<nil>", line)+"<nil>", line)
 	c.writeFile("offer.json", c.expect("<nil>", "directory offer --code 110000 --name x"+keys))
@@ -97,9 +97,9 @@ func (c externalCA) stateSubject(name string) {
 	}
 	c.expect("no recent report of 110000,310000", alias+"110000 --subject "+name)
 	for _, r := range [][2]string{
-		{`"effects":14`, "310000 would reject"},
-		{`"effects":9,"subjects":true`, "310000 would reject"},
-		{`"effects":14,"subjects":true`, "CERTIFICATES of"},
+		{`"effects":16`, "310000 would reject"},
+		{`"effects":15,"subjects":true`, "310000 would reject"},
+		{`"effects":16,"subjects":true`, "CERTIFICATES of"},
 	} {
 		c.writeFile("reports.json",
 			fmt.Sprintf(`{"members":{"310000":{"newest":{"made":%q,%s}}}}`, c.now.Format(time.RFC3339), r[0]))
@@ -126,7 +126,7 @@ func (c externalCA) revokeByLargeList() {
 	c.expect("<nil>", trust)
 	write(2, entries)
 	c.expect("stays out of the directory", trust)
-	c.expect(`"revocation_lists": []`, "directory show @v1.json --json")
+	c.expect(`"revocation_lists": []`, "directory show @v1.json -o json")
 	c.expect("list 2 of", "cert show @ca.crl")
 	c.expect("<nil>", check)
 	c.expect("get the current one", check+" --at 2099-01-01T00:00:00Z")

@@ -45,7 +45,7 @@ func newTestOffice(t *testing.T) *testOffice {
 	}
 	roots := "threshold: 2\nroots:\n"
 	for _, holder := range []string{"a", "b", "c"} {
-		out, _, err := o.run("directory", "root-key", "--keys", o.path(holder), "--kek", o.path(holder+".kek"))
+		out, _, err := o.run("directory", "root-key", "--keys", o.path(holder), "--kek-file", o.path(holder+".kek"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -104,7 +104,7 @@ func (o *testOffice) makeKeys(name string, uses ...crypto.Use) {
 
 func (o *testOffice) writeOffer(code string) {
 	o.t.Helper()
-	out, _, err := o.run("directory", "offer", "--keys", o.path(code), "--kek", o.path(code+".kek"),
+	out, _, err := o.run("directory", "offer", "--keys", o.path(code), "--kek-file", o.path(code+".kek"),
 		"--code", code, "--name", "统筹区 "+code)
 	if err != nil {
 		o.t.Fatal(err)
@@ -157,7 +157,8 @@ func (o *testOffice) mustRefuse(lines ...string) {
 }
 
 func (o *testOffice) signLine(file, holder, out, more string) string {
-	return "sign @" + file + " --keys @" + holder + " --kek @" + holder + ".kek --roots @roots.yaml --out @" + out + more
+	return "sign @" + file + " --keys @" + holder + " --kek-file @" + holder +
+		".kek --roots @roots.yaml --out @" + out + more
 }
 
 // sortKeys sorts neighbouring lines about keys, whose order depends on random ids.

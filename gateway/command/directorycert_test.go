@@ -32,7 +32,7 @@ func (o *testOffice) keysOf(code string) map[federation.KeyUse]string {
 func (o *testOffice) runCert(holder string, args ...string) {
 	o.t.Helper()
 	args = append([]string{"cert"}, args...)
-	args = append(args, "--keys", o.path(holder), "--kek", o.path(holder+".kek"))
+	args = append(args, "--keys", o.path(holder), "--kek-file", o.path(holder+".kek"))
 	if _, _, err := o.run(args...); err != nil {
 		o.t.Fatalf("%v: %v", args, err)
 	}
@@ -62,13 +62,13 @@ func TestDirectoryCertificates(t *testing.T) {
 	o.must(o.signLine("v1.json", "a", "v1.signed", ""), o.signLine("v1.signed", "b", "v1.signed", ""),
 		"verify @v1.signed --roots @roots.yaml", "publish @v1.signed --roots @roots.yaml --to @live.json")
 
-	printed, _, err := o.run("directory", "show", o.path("v1.signed"), "--json")
+	printed, _, err := o.run("directory", "show", o.path("v1.signed"), "-o", "json")
 	if err != nil {
 		t.Fatal(err)
 	}
 	o.writeFile("again.json", printed) // all of it: a draft that says the same
 	o.must("show @again.json")
-	again, _, err := o.run("directory", "show", o.path("again.json"), "--json")
+	again, _, err := o.run("directory", "show", o.path("again.json"), "-o", "json")
 	for _, want := range []string{`"authorities"`, `"version": 1`, o.keysOf("310000")[federation.UseSeal]} {
 		if err != nil || again != printed || !strings.Contains(printed, want) {
 			t.Errorf("%q, %v in\n%s", want, err, printed)

@@ -39,7 +39,7 @@ func TestDroppedKeysStayDropped(t *testing.T) {
 	}
 	o.writeFile("v3.json", strings.Replace(string(text), `"revoked": true`, `"revoked": false`, 1))
 	o.mustRefuse(o.signLine("v3.json", "a", "v3.signed", " --previous @v2.signed"))
-	for _, want := range []string{dropped + " is removed", "release 0.2.0 or earlier", "must stay listed as revoked"} {
+	for _, want := range []string{dropped + " is removed", "must stay listed as revoked"} {
 		if !strings.Contains(o.story.String(), want) {
 			t.Errorf("no %q in:\n%s", want, o.story.String())
 		}

@@ -193,7 +193,7 @@ func (c *caseFiles) checkDocuments() {
 			Requests                  int
 			Lines, Doubts             []struct{ ZH, EN string }
 		}
-		text := c.verify(x.status, c.bundle, append(slices.Clone(x.flags), "--json")...)
+		text := c.verify(x.status, c.bundle, append(slices.Clone(x.flags), "-o", "json")...)
 		if err := json.Unmarshal([]byte(text), &d); err != nil {
 			c.t.Fatalf("%v: %s", err, text)
 		}
@@ -283,7 +283,7 @@ func TestEvidenceVerifyArchive(t *testing.T) {
 		}
 		verify(command.StatusDoubtful, dir, c.later...)
 		verify(command.StatusUnjudged, dir, c.afterward...)
-		text = verify(command.StatusGood, dir, append(c.trust, "--json")...)
+		text = verify(command.StatusGood, dir, append(c.trust, "-o", "json")...)
 		if !strings.Contains(text, `"verdict": "good"`) {
 			c.t.Error(text)
 		}

@@ -63,40 +63,6 @@ func TestOverviewIsShortAndComplete(t *testing.T) {
 	}
 }
 
-// TestOldFormsParseLikeDocumentedForms compares the values that both forms give the command.
-func TestOldFormsParseLikeDocumentedForms(t *testing.T) {
-	t.Parallel()
-	parse := func(line string) string {
-		parsed, _, err := describe(t.Context(), &cli.Program{}).Parse(&commandLine{}, strings.Fields(line))
-		if err != nil {
-			t.Fatalf("%s: %v", line, err)
-		}
-		return fmt.Sprintf("%#v", parsed.Selected().Target.Interface())
-	}
-	for _, c := range []struct{ line, old, documented string }{
-		{"%s check --key k", "platform", "platforms"},
-		{"%s call GET /v1/x --key k --url u", "platform", "platforms"},
-		{"%s list --admin a", "keyring", "keys cluster"},
-		{"%s nodes --admin a", "keyring", "keys cluster"},
-		{"%s offer --admin a --keys k --out o", "keyring", "keys cluster"},
-		{"%s destroy id --admin a --reason r", "keyring", "keys cluster"},
-		{"%s destroyed --admin a", "keyring", "keys cluster"},
-		{"%s start data --admin a --operator o", "rotation", "keys rotation"},
-		{"%s show --admin a", "rotation", "keys rotation"},
-		{"%s cancel --admin a --operator o", "rotation", "keys rotation"},
-		{"directory root-key --keys k %s f", "--kek", "--kek-file"},
-		{"keys list %s d", "--dir", "--keys"},
-		{"keys pin --role user %s d", "--dir", "--keys"},
-		{"login --name n --key k --passphrase-file p %s f", "--key-passphrase", "--key-passphrase-file"},
-		{"kafka needs %s f", "--password-file", "--admin-password-file"},
-	} {
-		old, documented := parse(fmt.Sprintf(c.line, c.old)), parse(fmt.Sprintf(c.line, c.documented))
-		if old != documented {
-			t.Errorf("%s: %s differs from %s", c.line, old, documented)
-		}
-	}
-}
-
 // TestReferenceIsCurrent also rewrites the page, with the flag -rewrite that directory_test.go defines.
 func TestReferenceIsCurrent(t *testing.T) {
 	t.Parallel()

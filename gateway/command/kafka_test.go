@@ -86,7 +86,7 @@ func TestKafkaNeeds(t *testing.T) {
 	if _, _, err = o.run(made...); err == nil {
 		t.Error("a region made its own rights")
 	}
-	made = append(made, "--admin-user", "admin", "--password-file", o.path("admin"))
+	made = append(made, "--admin-user", "admin", "--admin-password-file", o.path("admin"))
 	for range 2 {
 		if out, errs, err := o.run(made...); err != nil || !strings.Contains(out, "3 topics, 1 to write, 2 to read") {
 			t.Fatalf("%v %s %s", err, out, errs)
@@ -201,7 +201,7 @@ func TestKafkaLeftovers(t *testing.T) {
 	r.joinRegion()
 	r.copyChanged("110000/n1/gateway.yaml", "110000/n1/apart.yaml", "\nkafka:\n", "\nkafka:\n  pair_topics: ['310000']\n")
 	const plain, apart = " --config @110000/n1/gateway.yaml", " --config @110000/n1/apart.yaml"
-	const create = "kafka needs --make --replicas 1 --mechanism plain --admin-user admin --password-file @one"
+	const create = "kafka needs --make --replicas 1 --mechanism plain --admin-user admin --admin-password-file @one"
 	r.must(create+plain, "2 topics")
 	r.must("kafka needs --obsolete"+plain, "No pair topics can be deleted")
 	r.mustRefuse("kafka check"+apart, "right: .*gongji.110000.310000")

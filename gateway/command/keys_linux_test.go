@@ -63,7 +63,7 @@ func keyIDsByUse(t *testing.T, list string) map[string][]string {
 func TestKeys(t *testing.T) {
 	t.Parallel()
 	dir, kek := filepath.Join(t.TempDir(), "keys"), filepath.Join(t.TempDir(), "kek")
-	ring := []string{"--dir", dir, "--kek-file", kek}
+	ring := []string{"--keys", dir, "--kek-file", kek}
 	ok := func(answers []string, args ...string) string {
 		t.Helper()
 		out, errs, err := runInput(t, answers, args...)
@@ -110,7 +110,7 @@ func TestKeys(t *testing.T) {
 
 	// Another machine, which types its passphrase; the destroyed key is in that backup and comes with it.
 	other := filepath.Join(t.TempDir(), "keys")
-	restore := []string{"keys", "restore", "--in", backup, "--backup-passphrase-file", secret, "--dir", other}
+	restore := []string{"keys", "restore", "--in", backup, "--backup-passphrase-file", secret, "--keys", other}
 	out = ok([]string{"of the new machine", "of the new machine"}, restore...)
 	if strings.Count(out, "restored and verified") != 6 {
 		t.Errorf("%q", out)
@@ -129,7 +129,7 @@ func TestKeys(t *testing.T) {
 	if _, _, err := runInput(t, nil, on("keys", "list")...); !errors.Is(err, keyfile.ErrKEK) {
 		t.Errorf("the old key-encryption key: %v", err)
 	}
-	verify := []string{"keys", "verify", "--dir", dir, "--kek-file", next}
+	verify := []string{"keys", "verify", "--keys", dir, "--kek-file", next}
 	ok(nil, append(verify, "--head", head)...)
 	if _, errs, err := runInput(t, nil, append(verify, "--head", "00")...); !errors.Is(err, command.ErrRefused) ||
 		!strings.Contains(errs, "rewritten") {
@@ -155,25 +155,25 @@ func TestKeysRefused(t *testing.T) {
 		args    []string
 		want    error
 	}{
-		"no ring":       {nil, []string{"keys", "list", "--dir", dir}, os.ErrNotExist},
-		"nothing typed": {nil, []string{"keys", "init", "--dir", dir}, nil},
+		"no ring":       {nil, []string{"keys", "list", "--keys", dir}, os.ErrNotExist},
+		"nothing typed": {nil, []string{"keys", "init", "--keys", dir}, nil},
 		"two passphrases": {
 			[]string{"one passphrase or", "another passphrase"},
-			[]string{"keys", "init", "--dir", dir},
+			[]string{"keys", "init", "--keys", dir},
 			command.ErrRefused,
 		},
-		"short":    {[]string{"short", "short"}, []string{"keys", "init", "--dir", dir}, keyfile.ErrPassphrase},
-		"readable": {nil, []string{"keys", "init", "--dir", dir, "--passphrase-file", loose}, keyfile.ErrPermissions},
+		"short":    {[]string{"short", "short"}, []string{"keys", "init", "--keys", dir}, keyfile.ErrPassphrase},
+		"readable": {nil, []string{"keys", "init", "--keys", dir, "--passphrase-file", loose}, keyfile.ErrPermissions},
 		"both": {
-			nil, []string{"keys", "init", "--dir", dir, "--passphrase-file", loose, "--kek-file", "x"}, command.ErrUsage,
+			nil, []string{"keys", "init", "--keys", dir, "--passphrase-file", loose, "--kek-file", "x"}, command.ErrUsage,
 		},
-		"argument": {nil, []string{"keys", "init", "--dir", dir, "--passphrase", "secret"}, command.ErrUsage},
-		"use":      {nil, []string{"keys", "generate", "--use", "all", "--reason", "x", "--dir", dir}, command.ErrUsage},
-		"reason":   {nil, []string{"keys", "generate", "--use", "data", "--reason", "a\nb", "--dir", dir}, command.ErrUsage},
+		"argument": {nil, []string{"keys", "init", "--keys", dir, "--passphrase", "secret"}, command.ErrUsage},
+		"use":      {nil, []string{"keys", "generate", "--use", "all", "--reason", "x", "--keys", dir}, command.ErrUsage},
+		"reason":   {nil, []string{"keys", "generate", "--use", "data", "--reason", "a\nb", "--keys", dir}, command.ErrUsage},
 		"no backup": {
-			nil, []string{"keys", "restore", "--in", filepath.Join(t.TempDir(), "none"), "--dir", dir}, os.ErrNotExist,
+			nil, []string{"keys", "restore", "--in", filepath.Join(t.TempDir(), "none"), "--keys", dir}, os.ErrNotExist,
 		},
-		"pin without a ring": {nil, []string{"keys", "pin", "--role", "user", "--dir", dir}, os.ErrNotExist},
+		"pin without a ring": {nil, []string{"keys", "pin", "--role", "user", "--keys", dir}, os.ErrNotExist},
 	} {
 		_, _, err := runInput(t, test.answers, test.args...)
 		if err == nil || (test.want != nil && !errors.Is(err, test.want)) {
@@ -216,15 +216,15 @@ func TestKeyModule(t *testing.T) {
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	keys, kek, socket := filepath.Join(dir, "k"), filepath.Join(dir, "kek"), filepath.Join(dir, "s")
 	pin := writeFile(t, "pin", "a pin of some randomness\n")
-	made, _, err := run(t, "keys", "init", "--dir", keys, "--kek-file", kek)
+	made, _, err := run(t, "keys", "init", "--keys", keys, "--kek-file", kek)
 	if err != nil {
 		t.Fatal(err)
 	}
-	line := "keys serve --dir " + keys + " --kek-file " + kek + " --socket " + socket
+	line := "keys serve --keys " + keys + " --kek-file " + kek + " --socket " + socket
 	if _, _, err := run(t, strings.Fields(line+" --core-dumps")...); !errors.Is(err, command.ErrRefused) {
 		t.Errorf("without a PIN: %v", err)
 	}
-	if _, _, err := run(t, "keys", "pin", "--dir", keys, "--role", "user", "--pin-file", pin); err != nil {
+	if _, _, err := run(t, "keys", "pin", "--keys", keys, "--role", "user", "--pin-file", pin); err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(context.Background(), os.Args[0])

@@ -79,7 +79,7 @@ func TestLinksListWithManyPeers(t *testing.T) {
 // TestStatusAndWatchWithManyPeers: neither prints a line for each peer.
 func TestStatusAndWatchWithManyPeers(t *testing.T) {
 	t.Parallel()
-	status := admin.Status{Log: consensus.Status{ID: "a", State: "leader"}, Peers: makeLinks()}
+	status := admin.Status{Log: consensus.Status{ID: "a", State: "leader"}, Peers: makeLinks(), Health: new(admin.Health)}
 	var o admin.Overview
 	for _, l := range status.Peers {
 		status.Expiries = append(status.Expiries, admin.Expiry{Kind: "key", Member: l.Region, NotAfter: time.Unix(1, 0)})

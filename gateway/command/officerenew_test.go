@@ -59,9 +59,36 @@ func newOfficeTrial(t *testing.T, members int) *officeTrial {
 func (o *officeTrial) report(m memberKeys, renewal []byte, vetoes ...string) {
 	o.t.Helper()
 	o.check(o.bus.Publish(o.t.Context(), federation.OfficeInbox(), m.sign(papers.Report{
-		Region: m.code, Made: time.Now().Add(o.ahead), Release: "0.4.0", Effects: 14, Upkeep: true,
+		Region: m.code, Made: time.Now().Add(o.ahead), Release: "0.6.0", Effects: 16, Upkeep: true,
 		Renewal: renewal, Vetoes: vetoes,
 	})))
+}
+
+// TestOfficeStatusNamesEveryOldMember (R-37): a member without a report counts as old, and no list is shortened.
+func TestOfficeStatusNamesEveryOldMember(t *testing.T) {
+	t.Parallel()
+	o := newOfficeTrial(t, 24)
+	old := o.members[1]
+	o.report(o.members[0], nil)
+	o.check(o.bus.Publish(t.Context(), federation.OfficeInbox(), old.sign(papers.Report{
+		Region: old.code, Made: time.Now(), Release: "0.5.0", Effects: 15, Upkeep: true, Subjects: true,
+	})))
+	o.must(o.status, `(?m)warn .*these run a release before 0.6.0.*: 110100$`, `"0.5.0": 110100`,
+		`(?m)warn .*no report, so they count as running a release before 0.6.0.*: 110200(, \d{6}){20}, 112300$`)
+	o.mustRefuse("directory alias 110000 --subject 北京市医疗保障局 --office @office"+onDraft,
+		"110100 would reject the directory")
+
+	o.ahead = time.Minute
+	for _, m := range o.members {
+		o.report(m, nil)
+	}
+	if said := o.must(o.status); strings.Contains(said, "before 0.6.0") {
+		t.Error(said)
+	}
+	o.ahead = 8 * officeDay // An upgrade is permanent, so silence does not make a member old.
+	if said := o.must(o.status, "warn .*no recent report"); strings.Contains(said, "before 0.6.0") {
+		t.Error(said)
+	}
 }
 
 func (m memberKeys) asRenewal() papers.Renewal {
@@ -141,7 +168,7 @@ func TestRenewalWaitsForVetoes(t *testing.T) {
 	kept, _ := o.request(second)
 	o.check(o.bus.Publish(t.Context(), federation.OfficeInbox(), []byte("junk")))
 	o.report(memberKeys{r: o.trial, ring: second.ring, code: first.code, keys: second.keys}, nil, vetoed.keys[0].ID)
-	o.must(o.status, "read: 3, .*skipped: 2", "wait for the next.*110000, 110100", `"0.4.0": 110000, 110100`)
+	o.must(o.status, "read: 3, .*skipped: 2", "wait for the next.*110000, 110100", `"0.6.0": 110000, 110100`)
 	o.must(o.renew, "routine renewals.*: 2;")
 	o.must(signAs("a"))
 	o.must(o.renew)
@@ -244,7 +271,7 @@ func TestRenewalFromFile(t *testing.T) {
 	o.must(revoke + "@office/authority.crl --serial 03")
 	o.ahead = 715 * officeDay
 	o.request(second)
-	o.mustRefuse(o.status, "FAIL +directory.*version and expiry", "FAIL +keys.*110100", "no recent report.*110000")
+	o.mustRefuse(o.status, "FAIL +directory.*version and expiry", "FAIL +keys.*110100", "sent no report.*110000")
 	o.renewWithExceptions("would expire before")
 	o.mustRefuse("directory trust --crl @old.crl"+onDraft, "newer revocation list")
 	o.publish("expire within 60 days.*110100")

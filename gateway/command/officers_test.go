@@ -27,7 +27,7 @@ const enrolledAdmin = "https://127.0.0.1:1"
 
 var (
 	officersOfSetup     = enrollment{flags: "--officer --key-passphrase-file @one --admin " + enrolledAdmin}
-	officersOfOldRegion = enrollment{flags: "--key-passphrase @one"}
+	officersOfOldRegion = enrollment{flags: "--key-passphrase-file @one"}
 )
 
 // copyOfficers adds the officers' keys, cards and profiles, and their passphrases in the files one and two.

@@ -69,7 +69,7 @@ func TestRecoveryShowWaitsAndTellsScriptsWhetherToFinish(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			out, _, err := run(t, "recovery", "show", "--json", "--wait="+c.wait, "--admin", serveReports(t, c.reports...))
+			out, _, err := run(t, "recovery", "show", "-o", "json", "--wait="+c.wait, "--admin", serveReports(t, c.reports...))
 			if command.Status(err) != c.status || c.status != command.StatusUsage && !json.Valid([]byte(out)) {
 				t.Errorf("want status %d: %v: %s", c.status, err, out)
 			}

@@ -81,7 +81,7 @@ func TestSetupWithTokens(t *testing.T) {
 	}
 }
 
-// TestTokenLogin: an older node gets no certificate, and a failing signer runs once.
+// TestTokenLogin: a node without operators.ca_file gets no certificate, and a failing signer runs once.
 func TestTokenLogin(t *testing.T) {
 	t.Parallel()
 	f := &founding{trial: &trial{t: t, dir: t.TempDir()}}

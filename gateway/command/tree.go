@@ -87,9 +87,4 @@ type commandLine struct {
 
 	Help  usage.HelpCommands `embed:""`
 	Usage usage.Commands     `embed:""`
-
-	// Old forms, which scripts may still use.
-	Platform accesscmd.PlatformTestCommands `cmd:"" hidden:"" replacedby:"platforms" help:"Test calls to the platform API."`
-	Keyring  keycmd.KeyringCommands         `cmd:"" hidden:"" replacedby:"keys cluster" help:"Manage the keys on a running region."`
-	Rotation keycmd.RotationCommands        `cmd:"" hidden:"" replacedby:"keys rotation" help:"Rotate a key that encrypts stored data."`
 }

@@ -31,7 +31,7 @@ func (h *helpCommand) Run(k *kong.Context, t Translator) error {
 	n, _ := findCommand(k.Model.Node, h.Command)
 	var b strings.Builder
 	b.WriteString(t.Text("Commands:\n"))
-	for _, below := range listCommands(findDocumented(n)) {
+	for _, below := range listCommands(n) {
 		if below.Leaf() {
 			fmt.Fprintf(&b, "  %s\n      %s\n", below.Summary(), below.Help)
 		}
@@ -67,13 +67,10 @@ func (t Translator) printHelp(options kong.HelpOptions, k *kong.Context) error {
 		t.writeMore(&b, n)
 		t.writeDefault(&b, n)
 	}
-	documented := findDocumented(n)
-	if examples := listExamples(documented); len(examples) > 0 {
+	if examples := listExamples(n); len(examples) > 0 {
 		b.WriteString(t.Text("\nExamples:\n  ") + strings.Join(examples, "\n  ") + "\n")
 	}
-	if documented != n {
-		b.WriteString(t.Sprintf("\nThis is an old form of %q. Both forms work.\n", joinPath(documented, " ")))
-	} else if !n.Leaf() {
+	if !n.Leaf() {
 		b.WriteString(t.Sprintf("\nRun \"%s COMMAND\" for the flags of a command.\n", helpLine(n)))
 	}
 	_, err := io.WriteString(k.Stdout, b.String())

@@ -28,8 +28,6 @@ type Program struct {
 
 // Keys in the tag of a command or flag.
 const (
-	// replacedByKey marks a hidden, old form. Its value is the documented form.
-	replacedByKey = "replacedby"
 	// advancedKey marks a command that the lists of the help omit. It is still in help --all, the completion, the manual
 	// pages and the reference.
 	advancedKey = "advanced"
@@ -121,19 +119,6 @@ func findCommand(n *kong.Node, words []string) (*kong.Node, []string) {
 		n, words = n.Children[at], words[1:]
 	}
 	return n, words
-}
-
-// findDocumented returns the documented form of a command, which is n itself unless n is an old form.
-func findDocumented(n *kong.Node) *kong.Node {
-	if n.Parent == nil {
-		return n
-	}
-	from, words := findDocumented(n.Parent), []string{n.Name}
-	if replacement := n.Tag.Get(replacedByKey); replacement != "" {
-		from, words = findRoot(n), strings.Fields(replacement)
-	}
-	found, _ := findCommand(from, words)
-	return found
 }
 
 func findRoot(n *kong.Node) *kong.Node {

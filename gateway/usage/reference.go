@@ -11,8 +11,8 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// FormatReference describes every documented command and flag of grammar, and the old forms. It fails if a help text is
-// missing in either language. A test of the program keeps the result in the manual.
+// FormatReference describes every documented command and flag of grammar. It fails if a help text is missing in
+// either language. A test of the program keeps the result in the manual.
 func (p Program) FormatReference(grammar any, l Language) (string, error) {
 	parser, err := p.NewParser(grammar)
 	if err != nil {
@@ -44,7 +44,6 @@ func (p Program) FormatReference(grammar any, l Language) (string, error) {
 		}
 		r.writeCommand(n)
 	}
-	r.writeOldForms(root)
 	return r.page.String(), r.err
 }
 
@@ -175,45 +174,4 @@ func (r *reference) writeFlag(f *kong.Flag, all []*kong.Flag) {
 		r.write(" Required.", "必填。")
 	}
 	r.page.WriteString("\n")
-}
-
-// writeOldForms lists the hidden commands and flags that have a replacement, and the aliases of flags.
-func (r *reference) writeOldForms(root *kong.Node) {
-	var forms [][2]string // old and documented
-	commands := map[[2]string][]string{}
-	add := func(old, documented string, n *kong.Node) {
-		form := [2]string{old, documented}
-		if commands[form] == nil {
-			forms = append(forms, form)
-		}
-		commands[form] = append(commands[form], n.Path())
-	}
-	for _, n := range root.Children {
-		if documented := findDocumented(n); documented != n {
-			for _, child := range n.Children {
-				add(joinPath(n, " "), joinPath(documented, " "), findDocumented(child))
-			}
-		}
-	}
-	for _, n := range listCommands(root) {
-		for _, f := range n.Flags {
-			for _, alias := range f.Aliases {
-				add("--"+alias, "--"+f.Name, n)
-			}
-			if documented := f.Tag.Get(replacedByKey); documented != "" {
-				add("--"+f.Name, documented, n)
-			}
-		}
-	}
-	if len(forms) == 0 {
-		return
-	}
-	r.write("\n## Old forms\n\nThe old forms do the same as the documented ones. The help does not list them.\n\n"+
-		"| Old form | Documented form | Applies to |\n| --- | --- | --- |\n",
-		"\n## 旧写法\n\n旧写法的作用与文档中的写法相同。帮助中不列出旧写法。\n\n"+
-			"| 旧写法 | 文档中的写法 | 适用范围 |\n| --- | --- | --- |\n")
-	for _, form := range forms {
-		names := strings.Join(commands[form], r.Choose("`, `", "`、`", ""))
-		fmt.Fprintf(&r.page, "| `%s` | `%s` | `%s` |\n", form[0], form[1], names)
-	}
 }

@@ -23,7 +23,7 @@ func explainError(root *kong.Node, args []string, err error) error {
 	switch {
 	case !n.Leaf() && len(rest) > 0 && !strings.HasPrefix(rest[0], "-"):
 		err = addSuggestions(Errorf("unknown command %q / 未知命令", strings.TrimSpace(n.Path()+" "+rest[0])),
-			suggestCommands(findDocumented(n), rest[0]))
+			suggestCommands(n, rest[0]))
 	case !n.Leaf() && n.DefaultCmd == nil:
 		err = Errorf("%q needs a subcommand before any flag / 请先指定子命令: %s", n.Path(), joinNames(listChildren(n)))
 	case flag != nil:
@@ -37,7 +37,7 @@ func explainError(root *kong.Node, args []string, err error) error {
 	default:
 		err = translateParserError(err)
 	}
-	return Errorf("%w\nFor usage and examples / 用法和示例: %s", err, helpLine(findDocumented(n)))
+	return Errorf("%w\nFor usage and examples / 用法和示例: %s", err, helpLine(n))
 }
 
 // findTypedFlag returns the whole word for a long flag with only one dash. The parser reports "-admin" as "-a".
@@ -84,8 +84,8 @@ var synonyms = map[string]string{"start": "serve", "run": "serve", "status": "sh
 func suggestCommands(n *kong.Node, word string) []string {
 	forms := map[string]string{}
 	for _, child := range n.Children {
-		if documented := findDocumented(child); !documented.Hidden {
-			forms[child.Name] = joinPath(documented, " ")
+		if !child.Hidden {
+			forms[child.Name] = joinPath(child, " ")
 		}
 	}
 	if form := cmp.Or(forms[word], forms[synonyms[word]]); form != "" {
@@ -111,21 +111,15 @@ func suggestFlags(n *kong.Node, word string, rest []string) []string {
 	return findClosest(strings.TrimLeft(word, "-"), listFlagForms(n))
 }
 
-// listFlagForms maps every name of a command's flags, without the dashes, to the documented form.
+// listFlagForms maps the names of a command's documented flags to their form with dashes.
 func listFlagForms(n *kong.Node) map[string]string {
 	if n.DefaultCmd != nil {
 		n = n.DefaultCmd
 	}
 	forms := map[string]string{}
 	for _, f := range slices.Concat(n.AllFlags(false)...) {
-		form := "--" + f.Name
-		if f.Hidden {
-			form = f.Tag.Get(replacedByKey)
-		}
-		for _, name := range append([]string{f.Name}, f.Aliases...) {
-			if form != "" {
-				forms[name] = form
-			}
+		if !f.Hidden {
+			forms[f.Name] = "--" + f.Name
 		}
 	}
 	return forms

@@ -16,7 +16,7 @@ type Challenge struct {
 	Challenge []byte `json:"challenge"`
 	Node      string `json:"node"`
 	Region    string `json:"region"`
-	// ChecksCertificates says that the node has operators.ca_file. Older nodes reject a Login with a certificate.
+	// ChecksCertificates says that the node has operators.ca_file.
 	ChecksCertificates bool `json:"checks_certificates,omitempty"`
 }
 
@@ -72,7 +72,7 @@ type Operator struct {
 // Operators are all operators.
 type Operators struct {
 	Operators []Operator `json:"operators"`
-	// ChecksCertificates says that the node has operators.ca_file. Older nodes reject an Enrollment with a certificate.
+	// ChecksCertificates says that the node has operators.ca_file.
 	ChecksCertificates bool `json:"checks_certificates,omitempty"`
 }
 

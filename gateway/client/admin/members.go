@@ -52,7 +52,7 @@ type MemberMove struct {
 	Peer string `json:"peer"`
 }
 
-// Headers of the admin API's responses. Older nodes send neither.
+// Headers of the admin API's responses.
 const (
 	// RosterHeader has a Roster as JSON. Only an operator who is logged in receives it.
 	RosterHeader = "Gongji-Roster"

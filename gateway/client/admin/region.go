@@ -31,15 +31,15 @@ type Status struct {
 
 	Now time.Time `json:"now,omitzero"` // the node's clock
 
-	// Only a request with core=ask returns these four. Older nodes report none.
+	// Only a request with core=ask returns these four.
 	Readiness *Readiness `json:"readiness,omitempty"`
 	Findings  []Finding  `json:"findings,omitempty"`
 	Keys      []OwnKey   `json:"keys,omitempty"`
 	Jobs      []Job      `json:"jobs,omitempty"`
 
-	// Only a request with nodes=all returns this. Older nodes do not.
+	// Only a request with nodes=all returns this.
 	Health *Health `json:"health,omitempty"`
-	// HasHealthCheck says that Findings includes the test of whether the node could lead. Release 0.4.0 has none.
+	// HasHealthCheck says that Findings includes the test of whether the node could lead. Commands of 0.6.0 read it.
 	HasHealthCheck bool `json:"has_health_check,omitempty"`
 }
 
@@ -59,7 +59,6 @@ type OwnKey struct {
 // Health is what a node has collected from all nodes of its region. The console shows the same problems and dates.
 type Health struct {
 	Others   []Status  `json:"others,omitempty"` // of the other nodes that have responded
-	Older    []string  `json:"older,omitempty"`  // nodes that run, but report their status only on their admin API
 	Kafka    Judgement `json:"kafka"`
 	Troubles []Trouble `json:"troubles"`
 	Ends     []End     `json:"ends"` // soonest first
@@ -96,7 +95,7 @@ type Directory struct {
 	Version uint64    `json:"version"` // 0 while there is none
 	Expires time.Time `json:"expires"`
 
-	// This node accepts a directory that Threshold of its Roots root keys have signed. Older nodes report neither.
+	// This node accepts a directory that Threshold of its Roots root keys have signed.
 	Threshold int `json:"threshold,omitempty"`
 	Roots     int `json:"roots,omitempty"`
 }
@@ -147,7 +146,7 @@ type Link struct {
 	Recovery *LinkRecovery `json:"reunion,omitempty"`
 	Closed   bool          `json:"closed,omitempty"` // for new payments: by directory, rules or a pause
 	Paused   bool          `json:"paused,omitempty"` // by this region's operators
-	// Route is how this region sends to the peer: RouteInbox or RoutePairTopics. It is empty in older releases.
+	// Route is how this region sends to the peer: RouteInbox or RoutePairTopics.
 	Route string `json:"route,omitempty"`
 	Name  string `json:"name,omitempty"` // from the directory; only in Links
 	// Retired says that the peer is a closed member for which nothing waits. Its gateway may be switched off.
@@ -248,8 +247,8 @@ type Account struct {
 // RenamedPeople are the persons of a people file who have an account under another name, by their place in the file.
 type RenamedPeople struct {
 	Renamed  []int           `json:"renamed"`
-	Existing *ExistingPeople `json:"existing,omitempty"` // nil from a node of release 0.2.0 or earlier
-	Part     *PeoplePart     `json:"part,omitempty"`     // nil from a node of release 0.4.0 or earlier
+	Existing *ExistingPeople `json:"existing,omitempty"`
+	Part     *PeoplePart     `json:"part,omitempty"`
 }
 
 // PeopleImportsPath names a list of people, and requests its approval. Its response is a GrantImportState.

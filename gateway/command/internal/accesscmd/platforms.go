@@ -29,7 +29,7 @@ type PlatformCommands struct {
 
 type platformList struct {
 	cli.Remote
-	cli.JSONOutput
+	cli.OutputFlag
 }
 
 // Run prints a line for each key.

@@ -140,7 +140,6 @@ type peopleComparison struct {
 	balances, openings, standing spreadsheet.Rows
 	existing                     int
 	corrections                  []openingRow
-	unsupported                  bool // the node is of a version that compares only names
 	parts                        []admin.PeoplePart
 }
 
@@ -168,7 +167,7 @@ func (c *peopleComparison) add(rows []int, answer []byte) error {
 				"correct the list, or enter the new name with gateway book post", "请更正名单，或用gateway book post办理更名"),
 		})
 	})
-	if c.unsupported = c.unsupported || out.Existing == nil; out.Existing != nil {
+	if out.Existing != nil {
 		c.existing += out.Existing.Count
 		each(out.Existing.OtherBalance, c.balances.Add)
 		shown := out.Existing.Corrections
@@ -184,10 +183,6 @@ func (c *peopleComparison) add(rows []int, answer []byte) error {
 
 func (c *peopleComparison) summary(v cli.Voice) string {
 	var text strings.Builder
-	if c.unsupported {
-		text.WriteString(v.Text("this node's version cannot compare balances: existing accounts keep theirs / " +
-			"该节点的版本不能比对余额：已有账户的余额保持不变\n"))
-	}
 	if c.existing > 0 {
 		text.WriteString(v.Sprintf("persons who already have an account / 已有账户的人数: %d\n", c.existing))
 	}
@@ -234,7 +229,7 @@ func (i *peopleImport) importPeople(ctx context.Context, p *cli.Program, file pe
 	if err = p.Print("%s", compared.summary(p.Out)); err != nil {
 		return err
 	}
-	path, err := i.requestImport(ctx, p, compared.parts, total)
+	path, err := i.requestImport(ctx, p, compared.parts)
 	if err != nil {
 		return err
 	}
@@ -257,13 +252,8 @@ func (i *peopleImport) importPeople(ctx context.Context, p *cli.Program, file pe
 }
 
 // requestImport returns the path that imports the list, or ErrWaits if a second operator must approve it first.
-func (i *peopleImport) requestImport(
-	ctx context.Context, p *cli.Program, parts []admin.PeoplePart, total int,
-) (string, error) {
+func (i *peopleImport) requestImport(ctx context.Context, p *cli.Program, parts []admin.PeoplePart) (string, error) {
 	const path = "/admin/v1/people"
-	if len(parts)*peoplePerCall < total { // A node of release 0.4.0 or earlier has responded.
-		return path, nil
-	}
 	answer, err := i.RetryPost(ctx, p, admin.PeopleImportsPath, admin.PeopleImport{Parts: parts})
 	if err != nil {
 		return "", err

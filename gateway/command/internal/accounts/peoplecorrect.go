@@ -21,10 +21,6 @@ type openingRow struct {
 
 // correctOpenings imports nothing else, because the statuses of a corrected list may be months old.
 func (i *peopleImport) correctOpenings(ctx context.Context, p *cli.Program, c *peopleComparison) error {
-	if c.unsupported || len(c.corrections) < c.openings.Count {
-		return cli.RefuseWith("this node cannot correct opening balances: upgrade all nodes first",
-			"该节点不能更正年初余额：请先升级所有节点")
-	}
 	err := p.Print("opening balances to correct: %[1]d. To import new persons, statuses and missing opening balances, "+
 		"omit --correct / 待更正的年初余额：%[1]d。如需导入新增人员、参保状态和缺少的年初余额，请去掉--correct\n", len(c.corrections))
 	err = errors.Join(err, p.Print("%s", (&peopleComparison{balances: c.balances}).summary(p.Out)))

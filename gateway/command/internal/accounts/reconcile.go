@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"slices"
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command/internal/cli"
@@ -29,7 +28,7 @@ const reconcilePath = "/admin/v1/reconcile"
 
 type dayChoice struct {
 	cli.Remote
-	cli.JSONOutput
+	cli.OutputFlag
 	Peer string `placeholder:"CODE" help:"Peer region, or core for the core system. Default: all."`
 	Day  string `placeholder:"DAY" help:"YYYY-MM-DD, today or yesterday. run and close default to yesterday."`
 }
@@ -157,9 +156,9 @@ func (c *reconcileShow) Run(ctx context.Context, p *cli.Program) error {
 	if c.Day != "" {
 		return c.callPeers(ctx, p, http.MethodGet, "", nil)
 	}
-	path := reconcilePath + "?peer=" + url.QueryEscape(c.Peer) // a node of an older release ignores the filter
+	path := reconcilePath + "?peer=" + url.QueryEscape(c.Peer)
 	all, err := cli.GetAnswer[admin.Days](ctx, p, c.Remote, path)
-	days := slices.DeleteFunc(all.Days, func(d admin.Day) bool { return c.Peer != "" && d.Peer != c.Peer })
+	days := all.Days
 	if err == nil && len(days) == 0 {
 		return c.callPeers(ctx, p, http.MethodGet, "", nil) // the node says why there is none
 	}
@@ -171,7 +170,7 @@ func (c *reconcileShow) Run(ctx context.Context, p *cli.Program) error {
 
 type reconcileExplain struct {
 	cli.Remote
-	cli.JSONOutput
+	cli.OutputFlag
 	Peer string `required:"" placeholder:"CODE" help:"Peer region."`
 	ID   string `arg:"" help:"Movement ID, from reconcile run or show."`
 }

@@ -82,7 +82,7 @@ func idKey(flag, text string) (string, []byte, error) {
 type evidenceFlags struct {
 	Directory []string `placeholder:"FILE" help:"Signed directory. Pass every version, because keys rotate."`
 	rootFlags
-	cli.JSONOutput
+	cli.OutputFlag
 }
 
 func (f *evidenceFlags) trustedDirectories() (*evidence.Directories, error) {

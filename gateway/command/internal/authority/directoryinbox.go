@@ -78,19 +78,15 @@ type dirPruneKeys struct{ draftFile }
 // Run removes expired keys and authorities.
 func (c *dirPruneKeys) Run(p *cli.Program) error {
 	return c.changeDraft(p, func(d *federation.DirectoryData) error {
-		if dropExpired(d) == 0 || allHaveInboxes(d) {
-			return nil
-		}
-		return p.Print("warning: regions of release 0.2.0 or earlier can no longer verify what the removed keys have " +
-			"signed / 提示：0.2.0 及更早版本的统筹区将无法再验证被移除密钥的签名\n")
+		dropExpired(d)
+		return nil
 	})
 }
 
-// dropExpired removes expired keys and authorities, and returns the number of keys.
-func dropExpired(d *federation.DirectoryData) int {
-	count := root.DropExpiredKeys(d)
+// dropExpired removes expired keys and authorities.
+func dropExpired(d *federation.DirectoryData) {
+	root.DropExpiredKeys(d)
 	trusted.DropExpiredAuthorities(emm.New(), d)
-	return count
 }
 
 // allHaveInboxes reports whether all members that are not closed read an inbox. Such members keep a history of keys.

@@ -249,7 +249,7 @@ func (c *dirSign) withSigner(
 }
 
 type dirShow struct {
-	cli.JSONOutput
+	cli.OutputFlag
 
 	File string `arg:"" help:"A draft or a directory."`
 }

@@ -9,7 +9,6 @@ import (
 	"gongji/federation"
 	"gongji/federation/root"
 	"gongji/gateway/command/internal/cli"
-	"gongji/gateway/internal/fsm/ledger"
 )
 
 // addSubject states a name. Before the first one, every member must be known to support names. That includes a closed
@@ -34,7 +33,7 @@ func (c *dirAlias) addSubject(p *cli.Program, d *federation.DirectoryData) error
 		case m.State == federation.MemberClosed && findKeysEnd(m).Before(p.Now()):
 		case p.Now().Sub(report.Made) > reportKept:
 			silent = append(silent, string(m.Code))
-		case !report.Subjects || report.Effects < ledger.FormatUpkeep:
+		case !report.Subjects || isBeforeSupported(report):
 			old = append(old, string(m.Code))
 		}
 	}

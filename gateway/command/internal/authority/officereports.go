@@ -19,7 +19,6 @@ import (
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/kafkacmd"
 	"gongji/gateway/internal/formats/papers"
-	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/textfile"
 )
 
@@ -279,7 +278,7 @@ func (r *renewals) listNotFollowing() []string {
 	var codes []string
 	for _, m := range r.live.Members() {
 		own := r.store.Members[m.Code]
-		if m.State == federation.MemberClosed || own != nil && own.Newest.Effects >= ledger.FormatUpkeep {
+		if m.State == federation.MemberClosed || own != nil && !isBeforeSupported(own.Newest) {
 			continue
 		}
 		// Earlier releases cannot use an invitation. Other members have another kind of request, or none.

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -16,6 +17,7 @@ import (
 	"gongji/federation/root"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/kafkacmd"
+	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/internal/support/lists"
@@ -89,6 +91,7 @@ func (c *officeStatus) Run(ctx context.Context, p *cli.Program, line *kong.Conte
 		out.add("directory", judgeOfficeEnds(r.live, r.now)...)
 		out.add("keys", judgeKeyEnds(r.live.Members(), r.now)...)
 		err = cmp.Or(err, r.reportRenewals(out, d))
+		out.add("members", r.judgeOldMembers()...)
 		out.add("members", r.judgeMembers(c.Offline)...)
 	}
 	if err = cmp.Or(err, out.err); err == nil && out.failed {
@@ -195,6 +198,38 @@ func (r *renewals) reportRenewals(out *officeReport, d federation.DirectoryData)
 	return nil
 }
 
+// isBeforeSupported reports whether a member is not known to have finished its upgrade to release 0.6.0. That includes
+// a member without a report, because the releases before 0.4.0 send none.
+func isBeforeSupported(report papers.Report) bool { return report.Effects < ledger.FormatBills }
+
+// judgeOldMembers names every member that may run a release before 0.6.0, however many there are. A closed member
+// counts as long as it has keys, because it still completes its payments.
+func (r *renewals) judgeOldMembers() []finding.Finding {
+	var old, unknown []string
+	for _, m := range r.live.Members() {
+		switch report := r.store.of(m.Code).Newest; {
+		case !isBeforeSupported(report), m.State == federation.MemberClosed && findKeysEnd(m).Before(r.now):
+		case report.Made.IsZero():
+			unknown = append(unknown, string(m.Code))
+		default:
+			old = append(old, string(m.Code))
+		}
+	}
+	var all []finding.Finding
+	add := func(codes []string, f finding.Finding) {
+		if len(codes) > 0 {
+			all = append(all, f.Show(strings.Join(codes, ", ")).Fix(
+				"Only peers of 0.6.0 or later are supported. Have each upgrade and report. See docs/operations/upgrade.md.",
+				"仅支持 0.6.0 及以后版本的对端。请各成员完成升级并发送报告，见 docs/operations/upgrade.zh-CN.md。"))
+		}
+	}
+	add(old, finding.Warn("these run a release before 0.6.0, or have not finished their upgrade",
+		"以下成员运行 0.6.0 之前的版本，或尚未完成升级"))
+	add(unknown, finding.Warn("these have sent no report, so they count as running a release before 0.6.0",
+		"以下成员没有报告，视为运行 0.6.0 之前的版本"))
+	return all
+}
+
 // judgeMembers groups the members that are not closed by what they last reported.
 func (r *renewals) judgeMembers(isOffline bool) []finding.Finding {
 	var all []finding.Finding
@@ -203,11 +238,12 @@ func (r *renewals) judgeMembers(isOffline bool) []finding.Finding {
 	for _, m := range r.live.Members() {
 		code, report := string(m.Code), r.store.of(m.Code).Newest
 		switch {
-		case m.State == federation.MemberClosed:
+		case m.State == federation.MemberClosed, report.Made.IsZero():
 			continue
-		case report.Made.IsZero() || r.store.Read.Sub(report.Made) > silentAfter:
+		case r.store.Read.Sub(report.Made) > silentAfter:
 			silent = append(silent, code)
 			continue
+		case isBeforeSupported(report): // judgeOldMembers names it.
 		case report.Effects < ledger.FormatNewest:
 			behind = append(behind, code)
 		case !report.Upkeep:
@@ -224,7 +260,7 @@ func (r *renewals) judgeMembers(isOffline bool) []finding.Finding {
 			all = append(all, f.Show(joinSome(codes)))
 		}
 	}
-	warn(silent, finding.Warn("no recent report, so these may run an earlier release", "近期没有报告，可能运行较早的版本"))
+	warn(silent, finding.Warn("no recent report", "近期没有报告"))
 	warn(behind, finding.Warn("the upgrade is not finished", "尚未完成升级"))
 	warn(manual, finding.Warn("upkeep is off, so keys are not renewed automatically", "未开启自动维护，不会自动换发密钥"))
 	if r.now.Sub(r.store.Read) > silentAfter {

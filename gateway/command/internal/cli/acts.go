@@ -61,7 +61,7 @@ func (v Voice) ExplainWords(mark string, list ...admin.Words) [][]string {
 	return rows
 }
 
-// ExplainSummary has no rows for nil, which is what a node of an older version sends.
+// ExplainSummary returns the rows of a summary, or none for nil.
 func (v Voice) ExplainSummary(s *admin.ActSummary) [][]string {
 	if s == nil {
 		return nil

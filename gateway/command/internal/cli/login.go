@@ -31,7 +31,7 @@ const (
 type LoginFactors struct {
 	Name              string `help:"The operator's name."`
 	Key               string `placeholder:"DIR" help:"Folder of the operator's key. Default: the name."`
-	KeyPassphraseFile string `aliases:"key-passphrase" placeholder:"FILE" help:"Passphrase for --key. Default: a prompt."`
+	KeyPassphraseFile string `placeholder:"FILE" help:"Passphrase for --key. Default: a prompt."`
 	PassphraseFile    string `placeholder:"FILE" help:"File with the different login passphrase. Default: a prompt."`
 	Certificate       string `placeholder:"FILE" help:"Signing certificate of a token (UKey), instead of a key."`
 	Signer            string `placeholder:"COMMAND" help:"Shell command that signs its input with the token."`

@@ -22,16 +22,6 @@ type OutputFlag struct {
 // WantsJSON reports whether the user has selected JSON.
 func (o OutputFlag) WantsJSON() bool { return o.Output == "json" }
 
-// JSONOutput is OutputFlag for the commands that also accept the old form --json.
-type JSONOutput struct {
-	OutputFlag
-
-	JSON bool `hidden:"" replacedby:"--output json"`
-}
-
-// WantsJSON reports whether the user has selected JSON in either form.
-func (o JSONOutput) WantsJSON() bool { return o.JSON || o.OutputFlag.WantsJSON() }
-
 // RemoteList is a command that prints what one call answers.
 type RemoteList struct {
 	Remote

@@ -81,9 +81,6 @@ func (r Remote) WithLocalClient(local *http.Client) Remote {
 	return r
 }
 
-// IsLocal reports whether r comes from WithLocalClient.
-func (r Remote) IsLocal() bool { return r.local != nil }
-
 // FetchAnswer makes a call and reads its JSON answer. body is sent as JSON; nil: none. A refusal is printed and is
 // ErrRefused.
 func FetchAnswer[T any](ctx context.Context, p *Program, r Remote, method, path string, body any) (T, error) {

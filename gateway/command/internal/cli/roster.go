@@ -1,7 +1,7 @@
 package cli
 
-// This file lets a profile follow the members of its region. Their addresses have a file of their own, because older
-// releases reject unknown keys in a profile.
+// This file lets a profile follow the members of its region. Their addresses have a file of their own, because release
+// 0.6.0 rejects unknown keys in a profile.
 
 import (
 	"cmp"

@@ -98,7 +98,7 @@ type kafkaNeeds struct {
 	Quota    *int `placeholder:"BYTES" help:"Produce quota with an inbox, in bytes a second. Default: 1 MiB. 0: none."`
 
 	Replicas          int    `default:"3" help:"Number of replicas for each topic."`
-	AdminPasswordFile string `aliases:"password-file" placeholder:"FILE" help:"File with the password of --admin-user."`
+	AdminPasswordFile string `placeholder:"FILE" help:"File with the password of --admin-user."`
 
 	Mechanism string `enum:"plain,scram-sha-256,scram-sha-512" default:"scram-sha-512" help:"SASL for --admin-user."`
 }

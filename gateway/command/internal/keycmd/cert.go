@@ -35,7 +35,7 @@ type CertCommands struct {
 // RingFlags name a folder of key files and what opens it.
 type RingFlags struct { //nolint:recvcheck // only the parser changes it
 	Keys       string `required:"" placeholder:"DIR" help:"Key folder."`
-	KEK        string `name:"kek-file" aliases:"kek" placeholder:"FILE" help:"Key-encryption key (KEK) of the folder."`
+	KEK        string `name:"kek-file" placeholder:"FILE" help:"Key-encryption key (KEK) of the folder."`
 	Passphrase string `name:"passphrase-file" placeholder:"FILE" help:"Passphrase of the folder, or prompt."`
 
 	known    *keyfile.KEK // instead of both, from a command that has asked for the passphrase

@@ -83,7 +83,7 @@ func (f KEKFlags) openOrMake(p *cli.Program, label string, fresh bool, derivatio
 
 // KeysFlags names a ring and what opens it.
 type KeysFlags struct {
-	Dir string `name:"keys" aliases:"dir" default:"keys" placeholder:"DIR" help:"Key folder."`
+	Dir string `name:"keys" default:"keys" placeholder:"DIR" help:"Key folder."`
 	KEKFlags
 }
 

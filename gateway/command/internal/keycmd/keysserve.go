@@ -19,7 +19,7 @@ import (
 )
 
 type keysPIN struct {
-	Dir  string `name:"keys" aliases:"dir" default:"keys" placeholder:"DIR" help:"Key folder."`
+	Dir  string `name:"keys" default:"keys" placeholder:"DIR" help:"Key folder."`
 	Role string `enum:"user,officer" required:"" help:"Role: user (uses keys) or officer (destroys keys)."`
 	File string `name:"pin-file" placeholder:"FILE" help:"File with the PIN. Default: prompt."`
 }

@@ -47,9 +47,9 @@ func (c *keyringOffer) Run(ctx context.Context, p *cli.Program) error {
 	for _, k := range m.Keys {
 		if nodes := listNodesWithout(all, k.ID, k.Public); nodes != "" {
 			err = errors.Join(err, cli.RefuseWith(
-				"key %s is missing or unconfirmed on %s: copy it with gateway keys backup and restore, start any unavailable "+
-					"node, and upgrade any older node",
-				"密钥 %s 在节点 %s 上缺失或未确认：请用 gateway keys backup 和 restore 复制；不可用的节点须先启动，旧版本节点须先升级",
+				"key %s is missing or unconfirmed on %s: copy it with gateway keys backup and restore, and start any "+
+					"unavailable node",
+				"密钥 %s 在节点 %s 上缺失或未确认：请用 gateway keys backup 和 restore 复制；不可用的节点须先启动",
 				k.ID, nodes))
 		}
 	}

@@ -47,7 +47,7 @@ type rotationOrder struct {
 	Operator string `help:"Your name. Only a node without operators needs it."`
 }
 
-// send fills in the name, because an older node requires it even with a session.
+// send fills in the name of the session. A node without operators has none, so it needs --operator.
 func (o *rotationOrder) send(ctx context.Context, p *cli.Program, path, use string) error {
 	if o.Operator == "" {
 		who, err := cli.GetAnswer[admin.Caller](ctx, p, o.Remote, "/admin/v1/whoami")

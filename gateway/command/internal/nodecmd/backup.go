@@ -165,7 +165,7 @@ func (s backupSource) loadOptionalConfig() (config.Config, error) {
 	if cli.IsMissing(s.Config) && s.From != nil && s.Config == "gateway.yaml" {
 		return config.Config{}, nil
 	}
-	return config.Load(s.Config)
+	return config.LoadForRestore(s.Config)
 }
 
 func (s backupSource) openSource(p *cli.Program, c config.Config) (*backups.Target, error) {
@@ -191,7 +191,7 @@ func (b *backupList) Run(ctx context.Context, p *cli.Program) error {
 	var c config.Config
 	if b.From == nil {
 		var err error
-		if c, err = config.Load(b.Config); err != nil {
+		if c, err = config.LoadForRestore(b.Config); err != nil {
 			return err
 		}
 	}

@@ -74,6 +74,9 @@ func (k *Check) Run(ctx context.Context, p *cli.Program) error {
 		c.Report("config", finding.Fail("a value does not mean what it appears to mean", "取值的实际含义与字面不符").
 			Show(p.Out.Sprintf("line %d: %s", m.Line, m.Key)).Fix(m.EN, m.ZH))
 	}
+	for _, r := range conf.ListRetired() {
+		c.Report("config", finding.Warn("a retired key is ignored", "已停用的配置项被忽略").Show(r.Key).Fix(r.Step.EN, r.Step.ZH))
+	}
 	if f := c.CheckSettings(); c.failed == 0 || f.Verdict == finding.Failed {
 		c.Report("config", f)
 	}

@@ -14,6 +14,7 @@ import (
 	"gongji/consensus"
 	"gongji/consensus/raftlog"
 	"gongji/federation"
+	"gongji/gateway/client/admin"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/config"
 	backups "gongji/gateway/internal/cluster/backup"
@@ -253,12 +254,20 @@ func (r *Restore) Selected() (string, uint64) { return r.restored.Name, r.restor
 // InForce returns what is in force in the state that RestoreNode has restored.
 func (r *Restore) InForce() ledger.InForce { return r.keys.state }
 
+// WarnOfRetiredKeys names the keys that a restore ignores.
+func WarnOfRetiredKeys(p *cli.Program, c config.Config) {
+	for _, r := range c.ListRetired() {
+		p.Warn("warning: the setting %s is retired, and is ignored: %s\n", r.Key, p.Out.SayBoth(admin.Words(r.Step)))
+	}
+}
+
 // Run restores one node.
 func (r *Restore) Run(ctx context.Context, p *cli.Program) error {
-	c, err := config.Load(r.Config)
+	c, err := config.LoadForRestore(r.Config)
 	if err != nil {
 		return err
 	}
+	WarnOfRetiredKeys(p, c)
 	if err = raftlog.CheckRestorable(nil, c.DataDir); err != nil { // before hours of verifying
 		return ExplainRestore(err)
 	}

@@ -9,10 +9,8 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"gongji/gateway/client/admin"
@@ -29,7 +27,6 @@ type Status struct {
 	cli.Remote
 
 	Output string `short:"o" enum:"table,json,raw" default:"table" help:"table, json, or raw for the unchecked response."`
-	JSON   bool   `hidden:"" replacedby:"--output raw"`
 
 	IgnoreMoney bool `help:"Report money alarms and overdue work as warnings, which do not affect the exit status."`
 
@@ -39,8 +36,7 @@ type Status struct {
 }
 
 const (
-	statusPath    = "/admin/v1/status?core=ask"
-	memberTimeout = 10 * time.Second // longer than a node waits for its core system
+	statusPath = "/admin/v1/status?core=ask"
 
 	drainedEN = "the node is drained"
 
@@ -48,7 +44,7 @@ const (
 	seePausesZH = "请用 gateway pause list 查看原因。本区发起的暂停可用 gateway pause reopen 解除。"
 )
 
-// nodeStatus is a node's answer. Those of older nodes lack members of it.
+// nodeStatus is a node's answer.
 type nodeStatus struct{ admin.Status }
 
 func (s *nodeStatus) isLeader() bool { return s.Log.State == "leader" }
@@ -77,14 +73,11 @@ func (c *Status) query(ctx context.Context, p *cli.Program) error {
 	if c.Bundle != "" {
 		return c.writeBundle(ctx, p)
 	}
-	path, raw := statusPath, c.JSON || c.Output == "raw"
+	path, raw := statusPath, c.Output == "raw"
 	if !raw || c.Calendar {
 		path += "&nodes=all"
 	} else {
 		path += "&links=leader"
-	}
-	if c.JSON {
-		p.Warn("--json means --output raw here, and runs no checks. Use --output json to run them.\n")
 	}
 	data, err := c.DoJSON(ctx, p, http.MethodGet, path, nil)
 	if err != nil && !raw && c.Output == "table" && errors.Is(err, cli.ErrRejected) {
@@ -101,19 +94,18 @@ func (c *Status) query(ctx context.Context, p *cli.Program) error {
 		return cli.RefuseWith("%s returned no status: set --admin to a node's listen.admin address",
 			"%s 未返回状态：请指定节点的 listen.admin", c.Admin)
 	}
+	if first.Health == nil {
+		return cli.RefuseWith("%s runs a release before 0.6.0: use the program of that release, or upgrade the node",
+			"%s 运行 0.6.0 之前的版本：请使用该版本的程序，或升级该节点", c.Address())
+	}
 	if c.Calendar {
 		return c.printCalendar(p, &first)
 	}
-	if first.Readiness == nil { // an older node
-		first.Readiness = c.fetchReadiness(ctx)
-	}
-	s := newStatusPrinter(p, &first, c.askMembers(ctx, &first))
+	s := newStatusPrinter(p, &first, listAnswers(&first))
 	s.address, s.ignoreMoney = c.Address(), c.IgnoreMoney
 	if c.Output == "json" { // judged as for people, for the exit status
 		shown := *s.best
-		if h := first.Health; h != nil {
-			shown.Health = &admin.Health{Kafka: h.Kafka, Troubles: h.Troubles, Ends: h.Ends}
-		}
+		shown.Health = &admin.Health{Kafka: first.Health.Kafka, Troubles: first.Health.Troubles, Ends: first.Health.Ends}
 		if err = p.EncodeJSON(shown); err != nil {
 			return err
 		}
@@ -154,7 +146,7 @@ func (s *statusPrinter) reportAll() error {
 	}
 	s.Report("leader", s.judgeLeader())
 	s.reportNodes()
-	s.reportSites(s.first.Members) // a leader of an older release knows no sites
+	s.reportSites(s.first.Members)
 	s.reportLinks()
 	if s.best.Core.State == admin.CoreAnswers && !s.found["core"] {
 		s.Report("core", fitness.JudgeCore(s.best.Core))
@@ -169,47 +161,13 @@ func (s *statusPrinter) reportAll() error {
 	return s.Outcome()
 }
 
-// askMembers returns the answers of first and of the other members. It calls only those whom first could not ask over
-// the protocol between the nodes. A session holds on all nodes of a region.
-func (c *Status) askMembers(ctx context.Context, first *nodeStatus) []*nodeStatus {
-	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
-	defer cancel()
-	const membersMax = 15 // as the log has it
-	answers := make([]*nodeStatus, min(len(first.Members), membersMax))
-	var asking sync.WaitGroup
-	for i, m := range first.Members[:len(answers)] {
-		if h := first.Health; h != nil && !slices.Contains(h.Older, m.ID) {
-			if at := slices.IndexFunc(h.Others, func(s admin.Status) bool { return s.Log.ID == m.ID }); at >= 0 {
-				answers[i] = &nodeStatus{h.Others[at]}
-			}
-			continue
-		}
-		if m.ID == first.Log.ID || !c.maySendToken(m.Admin) {
-			continue
-		}
-		other := c.Remote
-		other.Admin = m.Admin
-		other.Session, _ = c.TokenFile() // without one the first node has asked for none
-		asking.Go(func() {
-			// The leader reports which nodes are unreachable.
-			quiet := &cli.Program{Environment: cli.Environment{Stdout: io.Discard, Stderr: io.Discard}}
-			s, err := cli.GetAnswer[nodeStatus](ctx, quiet, other, statusPath)
-			if err == nil && s.Log.ID == m.ID {
-				answers[i] = &s
-			}
-		})
+// listAnswers returns the answers that first has collected from the other members, and then first.
+func listAnswers(first *nodeStatus) []*nodeStatus {
+	var answers []*nodeStatus
+	for _, other := range first.Health.Others {
+		answers = append(answers, &nodeStatus{other})
 	}
-	asking.Wait()
-	return append(slices.DeleteFunc(answers, func(s *nodeStatus) bool { return s == nil }), first)
-}
-
-// maySendToken lets the session travel in clear only to the host to which the user has sent it so. An
-// observer token goes to no other node.
-func (c *Status) maySendToken(address string) bool {
-	to, err := url.Parse(address)
-	named, failed := url.Parse(c.Admin)
-	return !c.IsLocal() && err == nil && failed == nil &&
-		(to.Scheme == "https" || to.Scheme == named.Scheme && to.Hostname() == named.Hostname())
+	return append(answers, first)
 }
 
 func (c *Status) fetchReadiness(ctx context.Context) *admin.Readiness {
@@ -256,9 +214,6 @@ func (s *statusPrinter) reportReadiness() {
 // because a follower's state may be old.
 func (s *statusPrinter) reportFindings() {
 	judge := s.best
-	if judge.Now.IsZero() { // the leader runs an older release
-		judge = s.first
-	}
 	all := slices.Clone(judge.Findings)
 	if r := s.best.Recovery; s.best.Core.State == admin.CoreAway && (r == nil || !r.Practice) {
 		all = append(all, fitness.Export(s.best.Log.ID, "core", fitness.JudgeCore(s.best.Core)))
@@ -266,13 +221,11 @@ func (s *statusPrinter) reportFindings() {
 	isMoney := func(f admin.Finding) bool { return f.Step == admin.StepMoney }
 	for _, n := range s.nodes {
 		all = append(all, slices.DeleteFunc(fitness.ListOwn(n.Log.ID, n.Findings, judge.Findings), isMoney)...)
-		// Earlier releases report only the threshold. Merge drops the repetition for the others.
-		all = append(all, overview.AdviseRoots(n.Log.ID, n.Directory.Threshold, n.Directory.Roots)...)
 	}
 	for _, f := range fitness.Merge(all) {
 		s.reportFinding(f)
 	}
-	if !judge.Now.IsZero() && !slices.ContainsFunc(judge.Findings, isMoney) {
+	if !slices.ContainsFunc(judge.Findings, isMoney) {
 		s.Report(admin.StepMoney, finding.Pass("no alarm is open and no work is overdue", "没有告警或逾期业务"))
 	}
 }
@@ -289,7 +242,7 @@ func (s *statusPrinter) judgeLeader() finding.Finding {
 	switch b := s.best; {
 	case b.isLeader():
 		return finding.Pass("leader", "主节点").Show(s.p.Out.Sprintf("%s, term %d", b.Log.ID, b.Log.Term))
-	case b.Leader != "" || b.Core.Kind == "": // an older node tells neither
+	case b.Leader != "":
 		return finding.Warn("the leader could not be queried", "未能询问主节点").Show(b.Leader).
 			Fix("Only the leader knows lag and reachability. Set --admin to its address.", "仅主节点掌握滞后量和连通情况：请用 --admin 指定它。")
 	}
@@ -359,9 +312,9 @@ func (s *statusPrinter) judgeNode(m admin.Member) finding.Finding {
 		return finding.Warn("cannot vote yet", "尚无表决权").Show(seen).Fix(en, zh)
 	case at < 0 && !heard:
 		return finding.Warn("status unknown", "状态未知").Show(seen)
-	case s.first.HasHealthCheck && (at < 0 || !s.nodes[at].HasHealthCheck):
+	case at < 0:
 		return finding.Warn("running, but its fitness to lead is unknown", "运行中，但能否担任主节点未知").Show(seen).
-			Fix("Run gateway check on that node. Earlier releases do not test themselves.", "请在该节点上执行 gateway check。旧版本不做自检。")
+			Fix("Run gateway check on that node.", "请在该节点上执行 gateway check。")
 	}
 	return finding.Pass("running", "运行中").Show(seen)
 }
@@ -401,7 +354,7 @@ func (s *statusPrinter) judgeBackup() finding.Finding {
 			last = n.Backup
 		}
 	}
-	if last == nil && s.best.HasHealthCheck && !s.best.isLeader() {
+	if last == nil && !s.best.isLeader() {
 		return finding.Warn("the state of the backup is unknown without a leader", "没有主节点的响应，备份状态未知")
 	}
 	if last == nil {

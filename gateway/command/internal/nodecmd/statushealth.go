@@ -57,7 +57,7 @@ func (s *statusPrinter) reportRecovery() {
 // reportTroubles comes last. It only warns, because the other steps decide the exit status.
 func (s *statusPrinter) reportTroubles() {
 	h := s.first.Health
-	if h == nil { // an older node
+	if h == nil { // The caller of ReportStatus has not asked for nodes=all.
 		return
 	}
 	if r := s.first.Recovery; h.Kafka.Level == admin.LevelGood && !s.found["kafka"] && (r == nil || !r.Practice) {
@@ -108,11 +108,7 @@ func (s *statusPrinter) hasReported(t *admin.Trouble) bool {
 // printCalendar prints what expires within a year.
 func (c *Status) printCalendar(p *cli.Program, first *nodeStatus) error {
 	h := first.Health
-	if h == nil {
-		return cli.RefuseWith("this node runs an older release: use the page Expiring soon of its console",
-			"该节点运行旧版本：请查看其控制台的“即将到期”页")
-	}
-	if silent := len(first.Members) - 1 - len(h.Others) - len(h.Older); silent > 0 {
+	if silent := len(first.Members) - 1 - len(h.Others); silent > 0 {
 		p.Warn("nodes that did not respond, whose certificates are missing from this list: %d\n", silent)
 	}
 	ends := slices.DeleteFunc(h.Ends, func(e admin.End) bool { return e.At.After(first.Now.AddDate(1, 0, 0)) })

@@ -67,14 +67,14 @@ func (c *Status) runLocally(ctx context.Context, p *cli.Program) error {
 		if errors.Is(err, fs.ErrPermission) {
 			return cli.RefusedErrorf("%w: run this command as the node's user, or log in and use --admin", err)
 		}
-		return cli.RefusedErrorf("%w: restart the node with this release, or log in and use --admin", err)
+		return cli.RefusedErrorf("%w: restart the node, or log in and use --admin", err)
 	}
 	return c.query(ctx, p)
 }
 
 // reportDown prints why the node was not queried, and then the checks that need no running node.
 func (c *Status) reportDown(ctx context.Context, p *cli.Program, file string, why finding.Finding) error {
-	if c.JSON || c.Output != "table" {
+	if c.Output != "table" {
 		p = p.OnStderr()
 	}
 	r := findingPrinter{p: p}

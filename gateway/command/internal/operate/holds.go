@@ -44,10 +44,9 @@ type forceRelease struct {
 	Hold string `arg:"" help:"Hold ID."`
 }
 
-// Run proposes the release. The reason stands in the body too, where older nodes read it.
+// Run proposes the release.
 func (f *forceRelease) Run(ctx context.Context, p *cli.Program) error {
-	return f.PostAct(ctx, p, "/admin/v1/holds/"+url.PathEscape(f.Hold)+"/force-release", admin.Reason{Reason: f.Reason},
-		p.Out.Text("已解冻 / released"))
+	return f.PostAct(ctx, p, "/admin/v1/holds/"+url.PathEscape(f.Hold)+"/force-release", nil, p.Out.Text("已解冻 / released"))
 }
 
 const repeatedNow = "已重新发起，结果见 / retrying now. For the result, run: gateway payment show "

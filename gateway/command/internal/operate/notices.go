@@ -23,7 +23,7 @@ type NoticeCommands struct {
 
 type noticeList struct {
 	cli.Remote
-	cli.JSONOutput
+	cli.OutputFlag
 }
 
 // Run prints each platform with its addresses.

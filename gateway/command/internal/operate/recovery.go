@@ -39,14 +39,7 @@ type RecoveryCommands struct {
 // recoveryCall has the flags that all recovery commands share.
 type recoveryCall struct {
 	cli.Remote
-	cli.JSONOutput
-}
-
-func (c *recoveryCall) chooseOutput() cli.OutputFlag {
-	if c.JSON {
-		return cli.OutputFlag{Output: "json"}
-	}
-	return c.OutputFlag
+	cli.OutputFlag
 }
 
 type recoveryStep struct {
@@ -55,7 +48,7 @@ type recoveryStep struct {
 }
 
 func (s *recoveryStep) postStep(ctx context.Context, p *cli.Program, path string, body any, done string) error {
-	act := cli.RemoteAct{Remote: s.Remote, OutputFlag: s.chooseOutput(), Reason: s.Reason}
+	act := cli.RemoteAct{Remote: s.Remote, OutputFlag: s.OutputFlag, Reason: s.Reason}
 	return act.PostAct(ctx, p, path, body, done)
 }
 
@@ -127,7 +120,7 @@ func (s *recoveryShow) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	if s.chooseOutput().WantsJSON() {
+	if s.OutputFlag.WantsJSON() {
 		err = p.EncodeJSON(r)
 	} else {
 		err = p.Print("%s", s.formatReport(p.Out, &r))
@@ -156,7 +149,7 @@ func (s *recoveryShow) awaitReport(ctx context.Context, p *cli.Program) (admin.R
 		default:
 			return r, nil
 		}
-		if !s.chooseOutput().WantsJSON() { // A script may parse both output streams.
+		if !s.OutputFlag.WantsJSON() { // A script may parse both output streams.
 			s.ReportRetry(err)
 		}
 	}

@@ -240,6 +240,7 @@ func (s *setupRun) checkKit(ctx context.Context, g *setup.Founding, k *kit.Kit, 
 	}
 	old, err := config.Read(s.folder.Path(setup.StagedConfig))
 	if err == nil {
+		nodecmd.WarnOfRetiredKeys(s.p, old)
 		err = kit.CheckCollected(old, k.Files)
 	}
 	if err != nil || chosen.Practice || g.IsReleased() {

@@ -111,10 +111,10 @@ func (s *Server) storeAct(ctx context.Context, needs duty, c *change, call opera
 	}
 	p.Change.Line.Attrs = reasonOfChange(ctx, c)
 	var err error
-	if p.Change.Skipped, err = s.listSkipped(ctx, c); err != nil {
+	if p.Change.Skipped, err = listSkipped(ctx, c); err != nil {
 		return nil, err
 	}
-	if err = s.proposeAct(ctx, p); err != nil {
+	if err = checkOutcome(s.proposeCommand(ctx, p)); err != nil {
 		return nil, err
 	}
 	return &admin.PendingAct{
@@ -183,7 +183,7 @@ func (s *Server) summarizeAct(v ledger.View, a *access.ActRecord, withPersons bo
 // describeAct says in one sentence who wants what, and why.
 func describeAct(a *access.ActRecord, summary *admin.ActSummary) admin.Words {
 	reason := reasonOfAct(a)
-	if a.Change == nil { // before the upgrade an act keeps only its request
+	if a.Change == nil { // release 0.1.0 has stored only the request
 		reason = "→ gateway acts show, gateway audit export"
 	}
 	return admin.Words{
@@ -236,8 +236,8 @@ func (s *Server) listActs(_ http.ResponseWriter, q *http.Request) (any, error) {
 	return admin.Acts{Acts: append(waiting, over...)}, err
 }
 
-// showAct returns one act with its whole body and summary. For an act that waits without a command, as before the
-// upgrade, it builds the command that an approval would build.
+// showAct returns one act with its whole body and summary. For an act that release 0.1.0 has stored without a
+// command, it builds the command that an approval would build.
 func (s *Server) showAct(w http.ResponseWriter, q *http.Request) (any, error) {
 	out, err := s.readAct(q, access.ActBodyMax)
 	if err != nil || out.State != string(access.ActPending) {
@@ -329,9 +329,6 @@ func (s *Server) approveAct(w http.ResponseWriter, q *http.Request) (any, error)
 	if pending && a.Change == nil {
 		if c.Change, err = s.changeOf(w, q, a); c.Change == nil {
 			return ownAnswer{}, err
-		}
-		if s.Ledger.InForce().Format < ledger.FormatNotices {
-			return s.approveInSteps(q, c)
 		}
 	}
 	return s.decideAct(q, c)

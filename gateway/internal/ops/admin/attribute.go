@@ -38,10 +38,6 @@ func (s *Server) attributeHolds(w http.ResponseWriter, q *http.Request) (*change
 			"Specify 1 to %d holds with their grants: %s.",
 			"请指明 1 至 %d 笔冻结及其授权：%s。", ledger.AttributionsMax, form)
 	}
-	if s.Ledger.InForce().Format < ledger.FormatRoutine {
-		return nil, refuseStep("Several holds in one request need effects version 10. Attribute them one at a time.",
-			"一次指定多笔冻结需要效果版本 10，请逐笔指定。")
-	}
 	c, seen := new(ledger.AttributeHolds), map[string]bool{}
 	var pairs []string
 	for _, h := range in.Holds {

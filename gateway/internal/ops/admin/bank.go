@@ -179,7 +179,7 @@ func describeQuestion(q *mapping.Question, layout *mapping.Mapping) (*admin.File
 	for _, a := range q.Answers {
 		m := layout.Clone()
 		m.Command, m.Reviewed = matchCommand, true
-		m.Seen = nil // the console is never unattended, and the next upload may reach an older node
+		m.Seen = nil // the console is never unattended
 		m.Apply(a.Decisions...)
 		text, err := m.Encode(nil)
 		if err != nil {

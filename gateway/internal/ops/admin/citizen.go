@@ -24,7 +24,7 @@ func (s *Server) showCitizen(w http.ResponseWriter, q *http.Request) (any, error
 	}
 	ctx := q.Context()
 	out, ok := askLeader[admin.Citizen](ctx, s, relayCall{Citizen: &in})
-	if !ok || out.AsOf.IsZero() { // an older leader responds with something else
+	if !ok {
 		var err error
 		if out, err = s.findCitizen(ctx, in); err != nil {
 			return nil, err

@@ -212,10 +212,6 @@ func (s *Server) settleIrregular(w http.ResponseWriter, q *http.Request) (*chang
 	case ledger.EndWrittenOff:
 		event = "irregular_written_off"
 	case ledger.EndReturned:
-		if s.Ledger.InForce().Format < ledger.FormatCorrections {
-			return nil, refuseWith(code.WrongState, "A return needs the current effects version. Finish the upgrade first.",
-				"退回账户需要当前的效果版本，请先完成升级。")
-		}
 		event = "suspense_returned"
 	}
 	return &change{event: event, object: in.ID, command: c, request: in}, nil

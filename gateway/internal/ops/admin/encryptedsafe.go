@@ -9,9 +9,6 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// canRecordSafe reports whether every member can store that the safe is encrypted. Until then, the warning stays.
-func canRecordSafe(in ledger.InForce) bool { return in.Format >= ledger.FormatCorrections }
-
 func (s *Server) adviseSafe(in ledger.InForce) []admin.Finding {
 	if s.Config.Operators.None || !leader.Leads(s.Log) || in.Upkeep != nil && in.Upkeep.SafeEncrypted || s.awaitsSetup() {
 		return nil
@@ -19,9 +16,6 @@ func (s *Server) adviseSafe(in ledger.InForce) []admin.Finding {
 	fix := admin.Words{
 		ZH: "请执行 gateway region upkeep SAFE --safe-passphrase-file prompt，见 docs/operations/setup.md。",
 		EN: "Run gateway region upkeep SAFE --safe-passphrase-file prompt. See docs/operations/setup.md.",
-	}
-	if !canRecordSafe(in) {
-		fix = admin.Words{ZH: "请先完成升级。" + fix.ZH, EN: "Finish the upgrade first. " + fix.EN}
 	}
 	return []admin.Finding{{
 		Step: "safe", Fix: fix,

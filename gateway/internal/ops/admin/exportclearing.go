@@ -22,15 +22,15 @@ import (
 const allDays = date.Date(1 << 30)
 
 func (a *StateExport) writeClearing(v ledger.View) error {
-	format, err := v.Format()
-	if err != nil || a.statement == nil || format < ledger.FormatAlarms {
-		return err
+	if a.statement == nil {
+		return nil
 	}
+	var err error
 	a.end.Complete = true
 	for _, peer := range v.ListPastPeers(a.c.Self) {
 		err = errors.Join(err, a.writeDays(v, peer))
 	}
-	return errors.Join(err, a.writeRounds(v, format), a.writeStatement(), v.VisitAlarms(func(r *ledger.AlarmRecord) bool {
+	return errors.Join(err, a.writeRounds(v), a.writeStatement(), v.VisitAlarms(func(r *ledger.AlarmRecord) bool {
 		return a.writeLine(client.AuditLine{Alarm: &client.AuditAlarm{
 			What: r.What, ID: r.ID, Peer: string(r.Peer), Open: r.IsOpen(), Cleared: r.WasCleared(),
 		}})
@@ -88,12 +88,12 @@ func (a *StateExport) describeDeposit(v ledger.View, peer federation.Region, id 
 }
 
 // writeRounds writes the rounds and the settlements, and what the bank has done about them.
-func (a *StateExport) writeRounds(v ledger.View, format int) error {
+func (a *StateExport) writeRounds(v ledger.View) error {
 	clearings, err := v.ListClearings(0)
 	for i := range clearings {
 		a.writeRound(&clearings[i])
 	}
-	if err != nil || format < ledger.FormatCenter {
+	if err != nil {
 		return err
 	}
 	transfers, err := v.ListOwnTransfers(a.c.Ledger.InForce(), clearings)
@@ -104,7 +104,7 @@ func (a *StateExport) writeRounds(v ledger.View, format int) error {
 		}
 		a.writeLine(client.AuditLine{Transfer: describeAuditTransfer(t)})
 	}
-	a.end.BalanceMonth, a.end.Allocations = a.statement.Month, format >= ledger.FormatCorrections
+	a.end.BalanceMonth, a.end.Allocations = a.statement.Month, true
 	return errors.Join(err, v.VisitBankEntries(func(e *ledger.BankEntry) bool {
 		rest := e.Share("", e.Amount-shared[e.ID])
 		rest.Void = e.SumOpen() == 0

@@ -31,24 +31,6 @@ const (
 	importIDBytes  = 12
 )
 
-func (s *Server) checkImportFormat() error {
-	if s.Ledger.InForce().Format >= ledger.FormatTakeover {
-		return nil
-	}
-	return refuseWith(code.NotSupported,
-		"An import of grants needs data format 12. Finish the upgrade of all nodes of this region first.",
-		"导入授权需要数据格式 12。请先完成本统筹区所有节点的升级。")
-}
-
-func (s *Server) checkCorrectionFormat(isCorrection bool) error {
-	if !isCorrection || s.Ledger.InForce().Format >= ledger.FormatCorrections {
-		return nil
-	}
-	return refuseWith(code.NotSupported,
-		"A correction needs effects version 15. Finish the upgrade of all nodes of this region first.",
-		"更正需要效果版本 15。请先完成本统筹区所有节点的升级。")
-}
-
 // requestImport returns an approved import, or else its approval request, which it creates if there is none.
 func (s *Server) requestImport(w http.ResponseWriter, q *http.Request) (any, error) {
 	ctx := q.Context()
@@ -85,9 +67,6 @@ func (s *Server) findImport(ctx context.Context, id string) (*ledger.ImportRecor
 }
 
 func (s *Server) readImport(q *http.Request, in *admin.GrantImport) (*ledger.ApproveImport, error) {
-	if err := s.checkImportFormat(); err != nil {
-		return nil, err
-	}
 	invalid := refuseInvalid(
 		"Send 1 to 4,000 parts, each with its digest and the totals of 1 to 250 rows. See docs/takeover.md.",
 		"请提交 1 至 4000 批，每批包含摘要和 1 至 250 行的合计，见 docs/takeover.zh-CN.md。")
@@ -157,9 +136,6 @@ func (s *Server) importGrants(w http.ResponseWriter, q *http.Request) (any, erro
 
 // readPart reads a part, and compares it with the approved import.
 func (s *Server) readPart(w http.ResponseWriter, q *http.Request) (*grantimport.Order, error) {
-	if err := s.checkImportFormat(); err != nil {
-		return nil, err
-	}
 	var in admin.GrantRows
 	err := decodeBody(w, q, grantRowsMax, &in)
 	o := &grantimport.Order{
@@ -175,7 +151,7 @@ func (s *Server) readPart(w http.ResponseWriter, q *http.Request) (*grantimport.
 	}
 	if in.DryRun {
 		o.Correct = in.Correct
-		return o, s.checkCorrectionFormat(in.Correct)
+		return o, nil
 	}
 	approved, err := s.findImport(q.Context(), in.ImportID)
 	if err != nil {

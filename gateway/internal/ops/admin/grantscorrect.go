@@ -13,7 +13,6 @@ import (
 	"unicode"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/bookentry"
 	"gongji/gateway/internal/ops/grantimport"
@@ -62,20 +61,11 @@ func (s *Server) addCorrection(q *http.Request, in *admin.GrantImport, c *ledger
 	}
 	c.Changes = storeChanges(in.Changes)
 	_, err := readReason(q, in.Correct && !callerOf(q.Context()).anonymous)
-	if err = cmp.Or(s.checkCorrectionFormat(in.Correct), err); err != nil || in.Review == nil {
+	if err != nil || in.Review == nil {
 		return err
 	}
-	if s.Ledger.InForce().Format >= ledger.FormatBills {
-		c.Correction, err = s.readReview(in)
-		return err
-	}
-	hasChanges := func(p admin.GrantImportPart) bool { return p.Changes != nil }
-	if len(in.Changes) == 0 && slices.ContainsFunc(in.Parts, hasChanges) {
-		return refuseWith(code.NotSupported,
-			"More than 1,000 changes need effects version 16. Finish the upgrade of all nodes of this region first.",
-			"超过 1000 项的更正需要效果版本 16。请先完成本统筹区所有节点的升级。")
-	}
-	return nil
+	c.Correction, err = s.readReview(in)
+	return err
 }
 
 // readReview adds up the changes of the parts.

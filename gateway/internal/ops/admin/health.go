@@ -91,8 +91,6 @@ func (s *Server) collectHealth(ctx context.Context) *admin.Health {
 		var status admin.Status
 		if failures[i] == nil && json.Unmarshal(answers[i], &status) == nil && status.Log.ID == m.ID {
 			out.Others = append(out.Others, status)
-		} else if failures[i] == nil || errors.Is(failures[i], consensus.ErrOlderMember) {
-			out.Older = append(out.Older, m.ID)
 		}
 	}
 	return out
@@ -207,7 +205,7 @@ func (s *Server) sendBundle(w http.ResponseWriter, q *http.Request) (any, error)
 	for i, m := range nodes {
 		if err := errors.Join(failures[i], s.addToBundle(out, files[i])); err != nil {
 			_ = s.addFile(out, m.ID+"/"+admin.BundleMissing, fmt.Appendf(nil,
-				"The node is unavailable or runs an older release. / 该节点不可用，或运行旧版本。\n%v\n", err))
+				"The node is unavailable. / 该节点不可用。\n%v\n", err))
 		}
 	}
 	_ = out.Close() // after any error of the connection, the client cannot read the file

@@ -23,7 +23,6 @@ import (
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
-	"gongji/internal/bilingual"
 )
 
 const (
@@ -45,11 +44,7 @@ func (s *Server) RunImport(ctx context.Context) error {
 			err := errors.Join(s.importPlatforms(ctx), s.importRules(ctx), s.importPeopleFile(ctx), s.importOfficers(ctx),
 				s.importSetup(ctx), s.beginApprovedRecovery(ctx))
 			if err != nil && ctx.Err() == nil {
-				level := leader.JudgeError(err)
-				if errors.Is(err, errAwaitsUpgrade) { // as in every new region, until all its nodes have started
-					level = slog.LevelInfo
-				}
-				s.Logger.LogAttrs(ctx, level,
+				s.Logger.LogAttrs(ctx, leader.JudgeError(err),
 					"failed to import the initial data that the configuration specifies; retrying",
 					slog.String("error", err.Error()))
 				wait = importRetry
@@ -71,9 +66,6 @@ func refusalOf(o state.Outcome, err error) error {
 	return err
 }
 
-var errAwaitsUpgrade = bilingual.Errorf("start every node of the region with this release",
-	"请以本版本启动本统筹区所有节点")
-
 func (s *Server) importRules(ctx context.Context) error {
 	if len(s.Ledger.InForce().Rules.Versions()) > 0 {
 		return nil
@@ -85,10 +77,6 @@ func (s *Server) importRules(ctx context.Context) error {
 	rules, err := read(from)
 	if err != nil {
 		return fmt.Errorf("admin: rules: %w", err)
-	}
-	if s.checkRulesFormat(&rules) != nil {
-		return bilingual.Errorf("admin: the rules need a newer effects version", "规则需要更高的效果版本: %w",
-			errAwaitsUpgrade)
 	}
 	data, err := policy.EncodeRules(rules)
 	if err != nil {
@@ -122,7 +110,7 @@ func (s *Server) importPlatforms(ctx context.Context) error {
 		old := known[p.KeyID]
 		if old == nil {
 			record, err := s.platformOf(p)
-			if err = cmp.Or(err, s.checkKeyFormat(&record)); err == nil {
+			if err == nil {
 				err = s.applyCommand(ctx, &access.RegisterPlatform{Platform: record})
 			}
 			if err != nil {

@@ -10,22 +10,10 @@ import (
 	"slices"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/record"
 )
-
-// needsApproval reports whether imports need a second operator. A region that cannot store their approval requests yet
-// gets an error, because the setting must never be ignored.
-func (s *Server) needsApproval() (bool, error) {
-	if s.Config.Operators.ApproveImports && s.Ledger.InForce().Format < ledger.FormatCorrections {
-		return true, refuseWith(code.NotSupported,
-			"operators.approve_imports needs effects version 15. Finish the upgrade of all nodes of this region first.",
-			"operators.approve_imports 需要效果版本 15。请先完成本统筹区所有节点的升级。")
-	}
-	return s.Config.Operators.ApproveImports, nil
-}
 
 // fingerprintList returns a keyed digest of what a call's body was decoded into.
 func (s *Server) fingerprintList(list any) ([32]byte, error) {

@@ -45,7 +45,7 @@ func putApproversFirst(officers []admin.Enrollment, setupFile string) ([]admin.E
 }
 
 func (s *Server) importSetup(ctx context.Context) error {
-	if !s.awaitsSetup() || s.Ledger.InForce().Format < ledger.FormatUpkeep {
+	if !s.awaitsSetup() {
 		return nil
 	}
 	var file setup.File
@@ -81,8 +81,7 @@ func (s *Server) importSetup(ctx context.Context) error {
 		s.auditSetup(ctx, e)
 	}
 	return s.applyCommand(ctx, &access.SetUpkeep{
-		Recovery: content.Recovery, Issuer: content.Issuer, First: true,
-		SafeEncrypted: content.SafeEncrypted && canRecordSafe(s.Ledger.InForce()),
+		Recovery: content.Recovery, Issuer: content.Issuer, First: true, SafeEncrypted: content.SafeEncrypted,
 	})
 }
 

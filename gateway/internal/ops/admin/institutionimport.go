@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/institutionfile"
 	"gongji/gateway/internal/fsm/access"
@@ -76,8 +75,8 @@ func (s *Server) importInstitutions(w http.ResponseWriter, q *http.Request) (any
 
 // requestInstitutions returns the approval request that a plan waits for, or nil.
 func (s *Server) requestInstitutions(ctx context.Context, p *institutionPlan) (*admin.PendingAct, error) {
-	if isNeeded, err := s.needsApproval(); !isNeeded || err != nil || len(p.put)+len(p.remove) == 0 {
-		return nil, err
+	if !s.Config.Operators.ApproveImports || len(p.put)+len(p.remove) == 0 {
+		return nil, nil //nolint:nilnil // No approval is needed.
 	}
 	c := &ledger.ApproveImport{ID: ledger.ListInstitutions, Parts: []ledger.ImportPart{p.part}, List: &ledger.ImportedList{
 		Kind: ledger.ListInstitutions, Digest: p.Digest, Added: p.Added, Changed: p.Changed, Removed: p.Removed,
@@ -127,10 +126,6 @@ func (s *Server) planInstitutions(w http.ResponseWriter, q *http.Request) (insti
 		return plan, refuseInvalid(
 			"The request body is not valid for this endpoint. See docs/rules.md.",
 			"请求内容与此接口不符，见 docs/rules.zh-CN.md。")
-	}
-	if s.Ledger.InForce().Format < ledger.FormatWallet {
-		return plan, refuseWith(code.NotSupported, "The table of institutions needs data format 7. Upgrade all nodes of "+
-			"the region first, or list the institutions in the rules.", "定点机构表需要数据格式 7。请先升级本统筹区所有节点，或在规则中列出机构。")
 	}
 	wanted, err := parseInstitutions(&in)
 	if err != nil {

@@ -44,23 +44,12 @@ type reviewLifeEvent struct {
 
 func (s *Server) enterLifeEvents(w http.ResponseWriter, q *http.Request) (any, error) {
 	ctx := q.Context()
-	if s.Ledger.InForce().Format < ledger.FormatWallet {
-		return nil, refuseWith(code.NotSupported,
-			"Life events need data format 7. Finish the upgrade of all nodes of this region first.",
-			"参保人员变动需要数据格式 7。请先完成本统筹区所有节点的升级。")
-	}
 	var in admin.LifeEvents
 	if decodeBody(w, q, lifeBodyMax, &in) != nil || len(in.Events) == 0 || len(in.Events) > ledger.LifeEventsMax {
 		return nil, refuseInvalid(`Send {"events": […]} with 1 to 128 events. Their fields are the `+
 			"strings number, kind, id_type, id_number, name, new_id_type, new_id_number and new_name.",
 			`请提交 {"events": […]}，每次 1 至 128 笔。字段均为字符串：number、kind、id_type、id_number、name、`+
 				"new_id_type、new_id_number、new_name。")
-	}
-	renames := func(e admin.LifeEvent) bool { return e.Kind == string(ledger.LifeNewName) }
-	if s.Ledger.InForce().Format < ledger.FormatRoutine && slices.ContainsFunc(in.Events, renames) {
-		return nil, refuseWith(code.NotSupported,
-			"The event new_name needs data format 10. Finish the upgrade of all nodes of this region first.",
-			"姓名变更需要数据格式 10。请先完成本统筹区所有节点的升级。")
 	}
 	job := leader.BeginJob(s.Log, "life events", "参保人员变动")
 	defer job.End()

@@ -76,14 +76,14 @@ func (s *Server) checkApprovable(ctx context.Context, c state.Command) error {
 	}
 	switch c := c.(type) {
 	case *access.PutOperator:
-		return all.checkCard(c, s.Ledger.InForce().Format)
+		return all.checkCard(c)
 	case *access.SetOperatorState:
 		return all.checkUnlocking(c)
 	}
 	return nil
 }
 
-func (all staff) checkCard(c *access.PutOperator, format int) error {
+func (all staff) checkCard(c *access.PutOperator) error {
 	name := c.Registration.Name
 	for other, o := range all {
 		if other != name && bytes.Equal(o.Registration.Public, c.Registration.Public) {
@@ -107,10 +107,6 @@ func (all staff) checkCard(c *access.PutOperator, format int) error {
 			"gateway operators lock %[1]s. ", name)+adviceOfficer,
 			fmt.Sprintf("除您之外只有 %[1]s 一名安全管理员，因此无人能批准该申请。须由 %[1]s 本人提交登记文件，再由您批准。"+
 				"如果 %[1]s 已无法登录，请先执行 gateway operators lock %[1]s。", name)+adviceOfficerZH)
-	case format < ledger.FormatOwnCard:
-		return refuseWith(code.WrongState, "You can propose your own card only after all nodes of the region are "+
-			"upgraded. Finish the upgrade, or have two other security officers add the card.",
-			"本统筹区全部节点升级后，才能提交本人的登记文件。请完成升级，或由另外两名安全管理员添加。")
 	}
 	return nil
 }

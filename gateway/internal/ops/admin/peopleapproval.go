@@ -52,8 +52,8 @@ func formatPart(p *ledger.ImportPart) *admin.PeoplePart {
 // requestPeople names a list, and requests its approval if it needs one. Wrong totals gain nothing, because admitPeople
 // accepts a part only with its true ones.
 func (s *Server) requestPeople(w http.ResponseWriter, q *http.Request) (any, error) {
-	isNeeded, err := s.needsApproval()
-	if err = cmp.Or(s.requireBook(), err); err != nil {
+	err := s.requireBook()
+	if err != nil {
 		return nil, err
 	}
 	invalid := refuseInvalid("Send 1 to 4,000 parts, as /admin/v1/people/check has returned them.",
@@ -78,17 +78,17 @@ func (s *Server) requestPeople(w http.ResponseWriter, q *http.Request) (any, err
 			Rows: p.Rows, Balance: money.Amount(p.Balance), Opening: money.Amount(p.Opening), Largest: money.Amount(p.Largest),
 		}
 		c.Parts = append(c.Parts, ledger.ImportPart{Fingerprint: [federation.HashSize]byte(digest), Totals: totals})
-		if p.Changes != nil && s.Ledger.InForce().Format >= ledger.FormatBills {
+		if p.Changes != nil {
 			c.List.People = append(c.List.People, n)
 		}
 	}
-	if len(c.List.People) < len(c.Parts) { // A program or a node of release 0.5.0 has described a part.
+	if len(c.List.People) < len(c.Parts) { // The caller has omitted the changes of a part.
 		c.List.People = nil
 	}
 	c.ID = s.nameList(c.Parts...)
 	c.List.Digest = c.ID
 	out := admin.GrantImportState{ImportID: c.ID}
-	if isNeeded {
+	if s.Config.Operators.ApproveImports {
 		out.Act, err = s.requestList(q.Context(), admin.PeopleImportsPath, c)
 	}
 	return out, err
@@ -105,8 +105,8 @@ func (s *Server) admitPeople(q *http.Request, sent config.People, checked []list
 		return "", refuseInvalid("import_id must be the one that /admin/v1/people/imports has returned.",
 			"import_id 须为 /admin/v1/people/imports 返回的编号。")
 	}
-	if isNeeded, failed := s.needsApproval(); !isNeeded || failed != nil {
-		return list, failed
+	if !s.Config.Operators.ApproveImports {
+		return list, nil
 	}
 	approved, err := s.findImport(q.Context(), list)
 	if err != nil {

@@ -89,12 +89,9 @@ func (s *Server) registerPlatform(w http.ResponseWriter, r *http.Request) (*chan
 	}
 	p.ForByRoles, p.Registered, p.Revoked, p.Reason = false, "", "", "" // stand in the list, and change nothing
 	k, err := s.parsePlatformKey(p)
-	if err = cmp.Or(err, s.checkKeyFormat(&k)); err != nil {
+	if err != nil {
 		why := bilingual.Describe(err)
 		return nil, refuseInput(http.StatusUnprocessableEntity, why.EN, "平台密钥登记内容不正确："+why.ZH)
-	}
-	if err = s.checkDialectFormat(k.National); err != nil {
-		return nil, err
 	}
 	if foreseen := state.Refuse(k.CheckChange(s.Ledger.InForce().Platforms[k.ID])); foreseen.Code != "" &&
 		!callerOf(r.Context()).anonymous { // Nobody should have to approve it.
@@ -133,18 +130,6 @@ func (s *Server) parsePlatformKey(p client.PlatformKey) (access.PlatformKey, err
 	return k, s.setRights(&k, p.Roles, p.For)
 }
 
-// checkKeyFormat rejects a key that a node of an older release could not serve. A new region begins with the first
-// format, so a key in the configuration only has to wait.
-func (s *Server) checkKeyFormat(k *access.PlatformKey) error {
-	switch format := s.Ledger.InForce().Format; {
-	case slices.Contains(k.Roles, string(api.RoleSupervision)) && format < ledger.FormatWallet:
-		return fmt.Errorf("roles: supervision needs data format %d: %w", ledger.FormatWallet, errAwaitsUpgrade)
-	case len(k.Institutions) > 0 && format < ledger.FormatCorrections:
-		return fmt.Errorf("institutions: a list needs effects version %d: %w", ledger.FormatCorrections, errAwaitsUpgrade)
-	}
-	return nil
-}
-
 // parseDialect checks how a key uses the national convention. It returns nil if the key does not use it.
 func parseDialect(p client.PlatformKey) (*access.Dialect, error) {
 	switches, err := national.ParseSwitches(p.NationalSwitches)
@@ -165,17 +150,6 @@ func parseDialect(p client.PlatformKey) (*access.Dialect, error) {
 			national.AppIDMin)
 	}
 	return &access.Dialect{Scalars: p.National.Scalars, Timestamp: p.National.Timestamp, Switches: switches.Names()}, nil
-}
-
-// checkDialectFormat rejects a dialect that a node of an older release could not serve.
-func (s *Server) checkDialectFormat(d *access.Dialect) error {
-	if d == nil || s.Ledger.InForce().Format >= ledger.FormatWallet ||
-		len(d.Switches) == 0 && d.Timestamp != string(national.TimestampDateTime) {
-		return nil
-	}
-	return refuseWith(code.NotSupported, "The switches of the national convention and the timestamp format "+
-		"yyyy-MM-dd HH:mm:ss need effects version 7. Start every node of the region with this release.",
-		"国家规范的兼容开关和时间戳格式 yyyy-MM-dd HH:mm:ss 需要效果版本 7。请以本版本启动本统筹区所有节点。")
 }
 
 // revokePlatform revokes a key.

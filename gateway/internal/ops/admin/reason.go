@@ -13,10 +13,8 @@ import (
 	"unicode/utf8"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/cluster/upgrade"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
-	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/search"
 )
 
@@ -62,8 +60,8 @@ func reasonOfChange(ctx context.Context, c *change) []auditlog.Attr {
 	return splitReason(attrReason, callerOf(ctx).reason)
 }
 
-// listSkipped returns what an act keeps of the skipped parts of its file. That is nothing until all nodes can store it.
-func (s *Server) listSkipped(ctx context.Context, c *change) ([]string, error) {
+// listSkipped returns what an act keeps of the skipped parts of its file.
+func listSkipped(ctx context.Context, c *change) ([]string, error) {
 	text, err := base64.StdEncoding.DecodeString(callerOf(ctx).skipped)
 	if err != nil || len(text) > admin.SkippedMax || !utf8.Valid(text) {
 		return nil, refuseInvalid(
@@ -76,9 +74,6 @@ func (s *Server) listSkipped(ctx context.Context, c *change) ([]string, error) {
 	}
 	if len(lines) == 0 {
 		return nil, nil
-	}
-	if ok, failed := upgrade.HasVersion(ctx, s.Log, s.Ledger, ledger.FormatCorrections); !ok {
-		return nil, failed
 	}
 	return lines, nil
 }

@@ -79,11 +79,6 @@ func (s *Server) newBeginning(ctx context.Context, h ledger.History) (*change, e
 	}
 	c := &ledger.BeginRecovery{Generation: h.Generation, Epoch: h.Epoch}
 	if h.Stage == ledger.StageRestored {
-		if s.Ledger.InForce().AwaitsInbox() { // the recovery would leave out every peer without a pair entry
-			return nil, refuseStep("The directory gives this region an inbox, which needs effects version 8. Start "+
-				"every node of the region with this release, and then begin the recovery.",
-				"目录已为本统筹区启用收件箱，需要效果版本 8。请先用本版本启动本统筹区的全部节点，再开始恢复处理。")
-		}
 		highest, _ := s.HighestGeneration(ctx)
 		now := uint64(max(s.Now().Unix(), 0)) //nolint:gosec // not negative
 		c.Generation, c.Epoch = max(highest+1, h.Generation+1, now), s.Exchange.NewEpoch()
@@ -91,9 +86,8 @@ func (s *Server) newBeginning(ctx context.Context, h ledger.History) (*change, e
 	return &change{event: eventRecoveryBegun, object: strconv.FormatUint(c.Generation, 10), command: c}, nil
 }
 
-// beginLinkOrRecovery keeps the procedure of earlier releases working, which begins each link after a restore. The
-// first such call begins the recovery. The calls for the other peers repeat that command, and change nothing.
-func (s *Server) beginLinkOrRecovery(w http.ResponseWriter, q *http.Request) (*change, error) {
+// beginLink restarts a link. A recovery chooses the epoch of every link itself.
+func (s *Server) beginLink(w http.ResponseWriter, q *http.Request) (*change, error) {
 	c, err := s.linkChange("link_epoch_begun", s.beginEpoch)(w, q)
 	if err != nil {
 		return nil, err
@@ -102,7 +96,8 @@ func (s *Server) beginLinkOrRecovery(w http.ResponseWriter, q *http.Request) (*c
 	if err != nil || !h.InRecovery() {
 		return c, err
 	}
-	return s.newBeginning(q.Context(), h)
+	return nil, refuseStep("This region is in recovery, which restarts every link. Run gateway recovery begin, or see "+
+		"gateway recovery show.", "本统筹区正在恢复处理中，所有链路将随之重启。请执行 gateway recovery begin，或查看 gateway recovery show。")
 }
 
 func (s *Server) finishRecovery(_ http.ResponseWriter, q *http.Request) (*change, error) {

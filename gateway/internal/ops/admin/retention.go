@@ -17,15 +17,12 @@ import (
 )
 
 func (s *Server) planDeletion(q *http.Request) (*ledger.OrderDeletion, error) {
-	switch in := s.Ledger.InForce(); {
+	switch {
 	case s.Config.Retention.Years == 0:
 		return nil, refuseWith(code.WrongState,
 			"Nothing expires, because retention.years is not set. Set it on all nodes, and restart them one at a time.",
 			"未设置 retention.years，数据不会过期。请在所有节点上设置后逐个重启。")
-	case in.Format < ledger.FormatHistory:
-		return nil, refuseWith(code.NotSupported, "Deletion requires data format 9. Finish upgrading all nodes.",
-			"删除需要数据格式 9，请先完成所有节点的升级。")
-	case in.History.InRecovery():
+	case s.Ledger.InForce().History.InRecovery():
 		return nil, refuse(code.RegionRecovering)
 	}
 	ctx := q.Context()

@@ -65,7 +65,7 @@ func (s *Server) listLinkRoutes() []route {
 	return []route{
 		{pattern: "GET /admin/v1/links", needs: dutyObserve, handler: s.listLinks},
 		{pattern: "GET /admin/v1/links/{peer}/differences", needs: dutyObserve, handler: s.listDifferences},
-		{pattern: "POST /admin/v1/links/{peer}/epoch", needs: dutyOperate, change: s.beginLinkOrRecovery},
+		{pattern: "POST /admin/v1/links/{peer}/epoch", needs: dutyOperate, change: s.beginLink},
 		{
 			pattern: "POST /admin/v1/links/{peer}/resume", needs: dutyOperate,
 			change: s.linkChange("link_resumed", s.resumeLink),

@@ -97,9 +97,6 @@ func (s *Server) setRules(w http.ResponseWriter, r *http.Request) (any, error) {
 		}
 		return nil, refuseFields(fields...)
 	}
-	if err = s.checkRulesFormat(&rules); err != nil {
-		return nil, err
-	}
 	if rules, err = s.resolveRules(&rules); err != nil {
 		return nil, err
 	}
@@ -128,22 +125,6 @@ func (s *Server) foreseeRules(next *policy.Rules) state.Outcome {
 	return state.Outcome{}
 }
 
-// checkRulesFormat rejects rules that a node of an older release could not read.
-func (s *Server) checkRulesFormat(rules *policy.Rules) error {
-	if s.Ledger.InForce().Format < ledger.FormatCorrections && rules.UsesPremiumKeys() {
-		return refuseWith(code.WrongState, "Premiums with insured_year, amount_max or mandates_off need effects version 15. "+
-			"Finish the upgrade of every node of the region, or remove those settings.",
-			"保费含 insured_year、amount_max 或 mandates_off 时需要效果版本 15。请完成本统筹区所有节点的升级，或删除这些设置。")
-	}
-	if s.Ledger.InForce().Format >= ledger.FormatWallet || !rules.UsesWalletKeys() {
-		return nil
-	}
-	keys := strings.Join(policy.WalletKeys(), ", ")
-	return refuseWith(code.WrongState, "Rules with a premium season across New Year or with one of the keys "+keys+
-		" need effects version 7. Start every node of the region with this release, or remove those settings.",
-		"规则含跨年缴费期或以下任一项时需要效果版本 7："+keys+"。请以本版本启动本统筹区所有节点，或删除这些设置。")
-}
-
 // withdrawRules withdraws a version that is not yet in force.
 func (s *Server) withdrawRules(_ http.ResponseWriter, r *http.Request) (any, error) {
 	from, err := date.Parse(r.PathValue("from"))
@@ -159,7 +140,8 @@ func (s *Server) withdrawRules(_ http.ResponseWriter, r *http.Request) (any, err
 // rejection is foreseen.
 func (s *Server) proposeRules(q *http.Request, from date.Date, c *change, foreseen state.Outcome) (any, error) {
 	c.object = from.String()
-	isNeeded, err := s.needsApproval()
+	isNeeded := s.Config.Operators.ApproveImports
+	var err error
 	o := foreseen
 	if !isNeeded {
 		o, err = s.proposeAudited(q.Context(), c.event, c.object, c.command)
@@ -244,11 +226,7 @@ func factsOf(v *ledger.Verdict) *rulebook.Facts {
 	if a.CountedPart > 0 {
 		f.CountedInYear = a.CountedPart.String()
 	}
-	codes := policy.LimitCodes()
-	for i, code := range codes {
-		if i == len(codes)-1 && !v.Limits[i].InForce {
-			break // earlier releases of the command do not know the monthly limit
-		}
+	for i, code := range policy.LimitCodes() {
 		f.Limits = append(f.Limits, rulebook.Limit{
 			Code: string(code), InForce: v.Limits[i].InForce, Allows: v.Limits[i].Amount.String(),
 		})

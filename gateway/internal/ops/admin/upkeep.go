@@ -16,7 +16,6 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/cluster/kit"
-	"gongji/gateway/internal/cluster/upgrade"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/formats/tlsca"
@@ -53,9 +52,6 @@ func (s *Server) setUpkeep(w http.ResponseWriter, q *http.Request) (*change, err
 	if err := readBody(w, q, upkeepOrderMax, &in); err != nil {
 		return nil, err
 	}
-	if known, err := upgrade.HasVersion(q.Context(), s.Log, s.Ledger, ledger.FormatUpkeep); !known {
-		return nil, checkOutcome(upgrade.Refusal(), err)
-	}
 	if s.Config.Backup.Target == "" {
 		return nil, refuseWith(code.WrongState, "The upkeep stores the keys in the backup. Set backup.target on every node.",
 			"自动维护会把密钥存入备份。请在每个节点上设置 backup.target。")
@@ -66,7 +62,7 @@ func (s *Server) setUpkeep(w http.ResponseWriter, q *http.Request) (*change, err
 	if err != nil {
 		return nil, err
 	}
-	c := &access.SetUpkeep{Recovery: recovery, SafeEncrypted: in.SafeEncrypted && canRecordSafe(s.Ledger.InForce())}
+	c := &access.SetUpkeep{Recovery: recovery, SafeEncrypted: in.SafeEncrypted}
 	if in.Nodes != nil || in.Platforms != nil {
 		if c.Issuer, err = s.sealIssuer(&in); err != nil {
 			return nil, err

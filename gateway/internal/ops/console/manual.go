@@ -29,7 +29,6 @@ type manualPage struct {
 	Summary  string    `json:"summary"`  // the first paragraph
 	Headings []heading `json:"headings"`
 	Body     []any     `json:"body,omitempty"` // omitted in the index
-	At       string    `json:"at,omitempty"`   // the heading that replaces the requested page, if that has moved
 }
 
 // heading has the anchors of all languages, English first, so that a link leads to the same place in each.
@@ -76,7 +75,7 @@ func renderManual(files fs.FS) (map[string][]byte, error) {
 			return fmt.Errorf("failed to render docs/%s: %w", name, err)
 		}
 		for language, page := range pages {
-			if err = addPage(out, language+"/", page); err != nil {
+			if out[language+"/"+page.Page], err = json.Marshal(page); err != nil {
 				return err
 			}
 			lists[language+"/text"] = append(lists[language+"/text"], page)
@@ -91,25 +90,6 @@ func renderManual(files fs.FS) (map[string][]byte, error) {
 		}
 	}
 	return out, err
-}
-
-// addPage stores a page under its own path, and under those of the pages that it has replaced.
-func addPage(out map[string][]byte, prefix string, page manualPage) error {
-	anchors := map[string]string{page.Page: ""}
-	for old, successor := range movedPages {
-		if name, anchor, _ := strings.Cut(successor, "#"); name == page.Page {
-			anchors[old] = anchor
-		}
-	}
-	for name, anchor := range anchors {
-		page.At = anchor
-		data, err := json.Marshal(page)
-		if err != nil {
-			return err
-		}
-		out[prefix+name] = data
-	}
-	return nil
 }
 
 // renderLanguages returns the page that readers of each language get.

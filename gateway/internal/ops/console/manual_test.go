@@ -16,8 +16,8 @@ import (
 )
 
 type manualPage struct {
-	Page, Language, At string
-	Headings           []struct {
+	Page, Language string
+	Headings       []struct {
 		Text    string
 		Anchors []string
 	}

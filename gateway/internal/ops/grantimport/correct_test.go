@@ -32,11 +32,8 @@ func (w *world) sendCorrection(importID string, rows ...admin.GrantRow) []admin.
 func (w *world) approveCorrection(rows ...admin.GrantRow) string {
 	w.t.Helper()
 	c := &ledger.ApproveImport{ID: w.newKey().ID, Parts: make([]ledger.ImportPart, 1), IsCorrection: true}
-	isListed := w.home.Ledger.InForce().Format < ledger.FormatBills
 	for _, r := range w.sendCorrection("", rows...) {
-		if r.Change != nil && isListed {
-			c.Changes = append(c.Changes, ledger.ImportChange(*r.Change))
-		} else if r.Planned != nil && !isListed {
+		if r.Planned != nil {
 			c.Correction, w.approved[c.ID] = new(ledger.ReviewedCorrection), append(w.approved[c.ID], *r.Planned)
 		}
 	}
@@ -408,7 +405,7 @@ func TestRowsOfAnOlderFormatAreCorrected(t *testing.T) {
 				newRow(w.payer, w.child, wallet("30000.00"), usedInYear("11500.00")))
 			w.setAnnualLimit(id, 700_00)
 			w.wantPaid(w.mother, "80.00", "80.00")
-			w.put(&ledger.Upgrade{Format: ledger.FormatCorrections})
+			w.put(&ledger.Upgrade{Format: ledger.FormatNewest})
 
 			w.wantImport("imported", newRow(w.payer, w.child, usedInYear("115.00"),
 				func(r *admin.GrantRow) { r.Status = "suspended" }))

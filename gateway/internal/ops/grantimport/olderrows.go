@@ -1,6 +1,6 @@
 package grantimport
 
-// This file establishes the imported values of a row whose mark has only their digest, as before FormatCorrections.
+// This file establishes the imported values of a row whose mark has only their digest, as release 0.4.0 wrote it.
 
 import (
 	"cmp"

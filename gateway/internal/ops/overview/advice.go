@@ -57,7 +57,7 @@ func JudgeOwnKeys(in ledger.InForce, now time.Time) []admin.Finding {
 // AdviseClearing returns warnings about what the directory lacks for clearing. None of them stops a payment.
 func AdviseClearing(in ledger.InForce) []admin.Finding {
 	d := in.Directory
-	if in.Format < ledger.FormatCenter || d == nil || d.HasLeft(in.Self) || len(d.Members()) == 1 {
+	if d == nil || d.HasLeft(in.Self) || len(d.Members()) == 1 {
 		return nil
 	}
 	var out []admin.Finding

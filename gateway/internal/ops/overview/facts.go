@@ -28,7 +28,6 @@ type Member struct {
 	admin.Member
 
 	Report *Report // nil if it gave none
-	Older  bool    // it runs, and does not know the question
 }
 
 // Report is what a node tells the others. Nodes of several versions read it, so no field changes its meaning.
@@ -47,10 +46,10 @@ type Report struct {
 	MissingKeys admin.MissingKeys `json:"missing_keys,omitzero"`
 	// LostArchives names the first archives that the node cannot read.
 	LostArchives []string `json:"lost_archives,omitempty"`
-	// Rejections has today's counts, without the minutes. Older nodes send none.
+	// Rejections has today's counts, without the minutes.
 	Rejections *Rejections `json:"rejections,omitempty"`
 	// Findings are those of the node's status that need no walk through the open work. Warnings are those of /readyz
-	// that no other field shows. Continuous is set on the leader. Older nodes send none of them.
+	// that no other field shows. Continuous is set on the leader.
 	Findings   []admin.Finding         `json:"findings,omitempty"`
 	Warnings   []string                `json:"warnings,omitempty"`
 	Continuous *admin.ContinuousBackup `json:"continuous,omitempty"`

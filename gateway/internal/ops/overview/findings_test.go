@@ -58,7 +58,7 @@ func TestExpiredDirectoryLeavesLocalPayments(t *testing.T) {
 		0: "good/down directory_grace", ledger.LocalGrace: "down/down directory_expired",
 	} {
 		f := makeFacts(d)
-		f.Now, f.InForce.Format = d.Expires().Add(since), ledger.FormatUpkeep
+		f.Now = d.Expires().Add(since)
 		o := overview.Judge(f)
 		if got := fmt.Sprint(o.Pay.Level, "/", o.Neighbours[0].Pay.Level, " ", o.Troubles[0].Code); got != want {
 			t.Errorf("%s, want %s", got, want)

@@ -19,6 +19,7 @@ import (
 func makeFacts(d *federation.Directory) *overview.Facts {
 	now := d.Issued().Add(time.Hour)
 	f := &overview.Facts{Node: "b", Now: now, InForce: ledger.InForce{Self: "110000", Directory: d}}
+	f.InForce.Format = ledger.FormatNewest
 	for _, id := range []string{"a", "b", "c"} {
 		leads := id == "a"
 		f.Members = append(f.Members, overview.Member{Member: admin.Member{ID: id, Voter: true}, Report: &overview.Report{
@@ -70,7 +71,7 @@ func TestJudge(t *testing.T) {
 		"good warn/unclear good peer_slow": func() {
 			f.Counts.Traffic = map[string]admin.Traffic{"310000": {AnswerMS: 1500, LastWeekMS: 90}}
 		},
-		"unknown unknown/ good leader_silent": func() { f.Members[0].Report, f.Members[0].Older = nil, true },
+		"unknown unknown/ down node_away leader_silent": func() { f.Members[0].Report = nil },
 		"down down/us down no_leader node_away node_away": func() { //nolint:dupword // two nodes are
 			f.Members[0].Report, f.Members[2].Report, b.Leader = nil, nil, ""
 		},

@@ -66,8 +66,6 @@ func (j *judge) findLag(m Member) uint64 {
 
 func (j *judge) judgeNode(m Member) admin.Judgement {
 	switch r := m.Report; {
-	case m.Older:
-		return rate(admin.LevelUnknown, "Runs an older version that does not report its status", "运行旧版本，不报告状态")
 	case r == nil:
 		return j.report("node_away", m.ID, "", j.best.Since[sinceAway+m.ID])
 	case r.Log.Refused != "":
@@ -106,9 +104,8 @@ func (m Member) judgeCheck(en, zh string) admin.Judgement {
 // isFit says whether a node can be counted on. A drained one is about to be stopped.
 func (j *judge) isFit(m Member) bool {
 	r := m.Report
-	_, heard := j.best.Log.Lag[m.ID]
 	if r == nil {
-		return m.Older && (heard || m.ID == j.out.Leader) && j.findLag(m) <= threshold.FollowerLag
+		return false
 	}
 	return len(r.NotReady) == 0 && r.Log.Refused == "" && !r.Facts.Draining && j.findLag(m) <= threshold.FollowerLag
 }
@@ -124,7 +121,7 @@ func (j *judge) judgeRestart(m Member) admin.Judgement {
 		}
 	}
 	switch {
-	case m.Report == nil && !m.Older:
+	case m.Report == nil:
 		return rate(admin.LevelUnknown, "Start this node if it is stopped", "如已停止，请启动它")
 	case others > voters/2 && j.isOnlyOneToPass(m):
 		return rate(admin.LevelDown, "Do not restart: all other nodes fail their health checks", "请勿重启：其余节点均未通过健康检查")

@@ -10,7 +10,6 @@ package overview
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"log/slog"
 	"sync"
 	"time"
@@ -132,12 +131,8 @@ func (w *Watch) askMember(ctx context.Context, m *Member) {
 		return
 	}
 	var r Report
-	switch data, err := w.Log.AskNode(ctx, m.Peer, []byte(Question)); {
-	case err != nil:
-		m.Older = errors.Is(err, consensus.ErrOlderMember)
-	case json.Unmarshal(data, &r) != nil || r.Log.ID == "":
-		m.Older = true
-	case r.Log.ID == m.ID:
+	data, err := w.Log.AskNode(ctx, m.Peer, []byte(Question))
+	if err == nil && json.Unmarshal(data, &r) == nil && r.Log.ID == m.ID {
 		m.Report = &r
 	}
 }

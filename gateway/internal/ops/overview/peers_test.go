@@ -10,7 +10,6 @@ import (
 	"gongji/federation"
 	"gongji/federation/root"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/overview"
 	"gongji/gateway/internal/simtest/regiontest"
 	"gongji/gateway/trust"
@@ -46,7 +45,7 @@ func TestManyPeers(t *testing.T) {
 		},
 	} {
 		f, links = makeFacts(keys.Directory), nil
-		f.InForce.Format, f.Counts.Traffic = ledger.FormatInbox, map[string]admin.Traffic{}
+		f.Counts.Traffic = map[string]admin.Traffic{}
 		leader := f.Members[0].Report
 		for _, code := range codes[1:] {
 			links = append(links, admin.Link{Region: string(code), Reachable: true, Route: admin.RouteInbox})
@@ -105,7 +104,7 @@ func TestProblemsShowDutyContacts(t *testing.T) {
 	const five = "440200 440300 440400 440500 440600"
 	for silent, want := range map[int]string{1: "", 2: "440200", 30: five, 40: five} {
 		f := makeFacts(directory)
-		f.InForce.Format, f.Members[0].Report.Links = ledger.FormatInbox, nil
+		f.Members[0].Report.Links = nil
 		for i, code := range codes[1:] {
 			link := admin.Link{Region: string(code), Reachable: i >= silent, Heard: f.Now}
 			f.Members[0].Report.Links = append(f.Members[0].Report.Links, link)

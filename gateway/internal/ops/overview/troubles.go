@@ -236,9 +236,8 @@ var troubles = []admin.Trouble{
 	},
 	{
 		Code: "leader_silent", Level: admin.LevelUnknown, Who: owners["us"], Page: "cluster", Manual: "nodes.md",
-		Title: say("The leader {} is not reporting its status", "主节点 {} 未报告状态"),
-		Means: say("The leader runs an older version, or this node cannot reach it. Payments may still be working.",
-			"它是旧版本，或本节点连不上它。支付可能正常。"),
+		Title:   say("The leader {} is not reporting its status", "主节点 {} 未报告状态"),
+		Means:   say("This node cannot reach the leader. Payments may still be working.", "本节点连不上主节点。支付可能正常。"),
 		Do:      say("Run this command against the leader.", "对主节点执行以下命令。"),
 		Command: "gateway status --admin URL",
 	},

@@ -46,7 +46,7 @@ func (c *checker) checkRegion(ctx context.Context) {
 	}
 }
 
-// checkCertificate reads the file, because a node of an earlier release sends no warning.
+// checkCertificate warns of a client certificate that expires soon.
 func (c *checker) checkCertificate() Finding {
 	until := client.FormatTime(c.leaf.NotAfter)
 	if c.leaf.NotAfter.Sub(c.Clock()) > threshold.Expiry {

@@ -57,7 +57,7 @@ export function drawTimeline(c) {
     h("ol.timeline.steps", {}, c.milestones?.map(drawMilestone)),
     h(
       "details",
-      { id: "messages", open: !c.milestones }, // an older leader returns no steps
+      { id: "messages" },
       h(
         "summary",
         {},

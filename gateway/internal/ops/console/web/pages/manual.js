@@ -15,7 +15,6 @@ import { cutExcerpt, listPassages, searchManual } from "./manualsearch.js";
  * @property {string} summary
  * @property {Heading[]} headings
  * @property {Part[]} [body]
- * @property {string} [at]
  * @typedef {object} Part an element, as in markdown.go
  * @property {string} tag
  * @property {(Part | string)[]} [children]
@@ -71,7 +70,7 @@ async function openPage(anchor) {
     opened.clear();
     if (!(await opened.take(callNode("GET", path)))) return;
   }
-  const place = [anchor, opened.value?.at].map(findHeading).find((found) => found >= 0) ?? -1;
+  const place = findHeading(anchor);
   marked = findLinkedPart(place);
   redraw();
   const passage = document.querySelector(".prose .found");

@@ -201,7 +201,7 @@ function tabulateOrders(own) {
   };
 }
 
-/** A node of an older release sends only the reason's code. @param {api.BankEntry} e */
+/** @param {api.BankEntry} e */
 export const explainEntry = (e) => e.help?.explanation.map(say).join(t("", " ")) ?? e.why ?? "";
 
 /** @param {api.BankEntry} e */
