@@ -367,7 +367,7 @@ func (n *night) postCorrections(who string, to topology.Person, count int) {
 
 func (n *night) addFactors(name string, args ...string) []string {
 	return append(args, "--name", name, "--key", filepath.Join(n.staff, name),
-		"--key-passphrase", filepath.Join(n.staff, "wrap"), "--passphrase-file", filepath.Join(n.staff, "word"))
+		"--key-passphrase-file", filepath.Join(n.staff, "wrap"), "--passphrase-file", filepath.Join(n.staff, "word"))
 }
 
 func (n *night) enroll(name string) []byte {

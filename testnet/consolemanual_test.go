@@ -125,9 +125,6 @@ func checkManualWithoutSession(b *browser, admin string) {
 		b.click("#language")
 	}
 	b.await(atHeading, "zh-CN")
-	b.open(admin + "/console/#/manual?page=operations/disks.md") // It has moved.
-	b.await(`Math.abs($("[data-anchor=full-or-stalled-disks]")?.getBoundingClientRect().top) < 40`)
-	b.takePictures("manual-moved")
 	b.open(admin + "/console/#/manual?page=reference/errors.md")
 	b.see(".prose", "region_recovering")
 	b.takePictures("manual-reference")

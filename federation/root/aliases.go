@@ -31,8 +31,8 @@ func ChangeAliases(d *federation.DirectoryData, code federation.Region, add, rem
 			return err
 		}
 		if !slices.Contains(m.Aliases, alias) {
-			return refuse("%q is not an alias of %s; see gateway directory show --json",
-				"%q 不是 %s 的别名；请查看 gateway directory show --json", alias, code)
+			return refuse("%q is not an alias of %s; see gateway directory show -o json",
+				"%q 不是 %s 的别名；请查看 gateway directory show -o json", alias, code)
 		}
 		if isClearingAlias(code, alias) {
 			return refuse("%q cannot be removed; use --center, --bank-account or --remove-account instead",

@@ -36,8 +36,8 @@ func listPairs(pairs []federation.Pair, describe func(p federation.Pair) Line) [
 		out = append(out, describe(p))
 	}
 	if more := len(pairs) - len(out); more > 0 {
-		out = append(out, line("the same applies to %d more pairs; gateway directory show --json lists all entries",
-			"另有 %d 个开通对情况相同；全部条目见 gateway directory show --json", more))
+		out = append(out, line("the same applies to %d more pairs; gateway directory show -o json lists all entries",
+			"另有 %d 个开通对情况相同；全部条目见 gateway directory show -o json", more))
 	}
 	return out
 }

@@ -316,5 +316,8 @@ func TestBackupDrill(t *testing.T) {
 	_, err := node.Backup(p.cfg, d.dir)
 	d.must(err, os.RemoveAll(p.cfg.DataDir))
 	d.verify(backup.ErrIncomplete)
-	d.wantText(d.restore(nil), firstEvidence)
+	d.cfg.AdminTLS.MinTLS = "1.4" // A retired key stops no restore, even with a value that stops a node.
+	said := d.restore(nil)
+	d.wantText(said, firstEvidence)
+	d.wantText(said, "admin_tls.min_tls is retired")
 }

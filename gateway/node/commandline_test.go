@@ -47,7 +47,7 @@ func (c *console) must(want error, args ...string) string {
 // keyFlags are the flags of an operator's key and passphrases.
 func (c *console) keyFlags() []string {
 	return []string{
-		"--name", c.name, "--key", filepath.Join(c.home, "key"), "--key-passphrase", filepath.Join(c.home, "wrap"),
+		"--name", c.name, "--key", filepath.Join(c.home, "key"), "--key-passphrase-file", filepath.Join(c.home, "wrap"),
 		"--passphrase-file", filepath.Join(c.home, "word"),
 	}
 }

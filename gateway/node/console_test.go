@@ -147,37 +147,37 @@ func TestConsole(t *testing.T) { //nolint:paralleltest // the folder of sessions
 // consoleOfKeys lists keys, rotates one and destroys another.
 func consoleOfKeys(t testing.TB, one, two, li *remoteConsole, old string) {
 	t.Helper()
-	one.mustSay(nil, `"`+old+`" evidence may be destroyed`, "keyring", "list")
-	li.mustSay(command.ErrRefused, "forbidden", "keyring", "list")
+	one.mustSay(nil, `"`+old+`" evidence may be destroyed`, "keys", "cluster", "list")
+	li.mustSay(command.ErrRefused, "forbidden", "keys", "cluster", "list")
 	one.typedAnswer = "something else"
-	one.mustSay(command.ErrRefused, "", "keyring", "destroy", old, "--reason", "over")
+	one.mustSay(command.ErrRefused, "", "keys", "cluster", "destroy", old, "--reason", "over")
 	one.typedAnswer = old
-	if out, err := proposeAndApprove(one, two, "keyring", "destroy", old, "--reason", "over"); err != nil {
+	if out, err := proposeAndApprove(one, two, "keys", "cluster", "destroy", old, "--reason", "over"); err != nil {
 		t.Fatalf("%v %s", err, out)
 	}
 	until(t, "it is destroyed", func() bool {
-		out, err := one.runRemote("keyring", "destroyed")
+		out, err := one.runRemote("keys", "cluster", "destroyed")
 		return err == nil && strings.Contains(out, `"officer.one" and "officer.two", "over": destroyed everywhere`) &&
 			strings.Contains(out, "  310000-1 destroyed ")
 	})
-	shown := one.mustSay(nil, "in force data: ", "rotation", "show")
+	shown := one.mustSay(nil, "in force data: ", "keys", "rotation", "show")
 	_, inForce, _ := strings.Cut(shown, "in force data: ")
 	inForce, _, _ = strings.Cut(inForce, "\n")
 	one.typedAnswer = inForce
-	out, err := proposeAndApprove(one, two, "keyring", "destroy", inForce, "--reason", "over")
+	out, err := proposeAndApprove(one, two, "keys", "cluster", "destroy", inForce, "--reason", "over")
 	if !errors.Is(err, command.ErrRefused) || !strings.Contains(out, "key_needed") || !strings.Contains(out, "请先完成轮换") {
 		t.Errorf("a key in force: %v %s", err, out)
 	}
-	li.mustSay(command.ErrRefused, "forbidden", "rotation", "start", "token", "--operator", "li")
-	one.mustSay(command.ErrRefused, "no_rotation: ", "rotation", "cancel", "--operator", "officer.one")
-	one.mustSay(command.ErrRefused, " / 没有处于准备阶段的密钥轮换", "rotation", "cancel", "--operator", "officer.one")
-	one.mustSay(nil, "rotation data: ", "rotation", "start", "data", "--operator", "officer.one")
+	li.mustSay(command.ErrRefused, "forbidden", "keys", "rotation", "start", "token", "--operator", "li")
+	one.mustSay(command.ErrRefused, "no_rotation: ", "keys", "rotation", "cancel", "--operator", "officer.one")
+	one.mustSay(command.ErrRefused, " / 没有处于准备阶段的密钥轮换", "keys", "rotation", "cancel", "--operator", "officer.one")
+	one.mustSay(nil, "rotation data: ", "keys", "rotation", "start", "data", "--operator", "officer.one")
 	until(t, "the rotation has ended", func() bool {
-		out, err := one.runRemote("rotation", "show")
+		out, err := one.runRemote("keys", "rotation", "show")
 		done := strings.Contains(out, "rotation data: done")
 		return err == nil && done && strings.Contains(out, "may be destroyed: "+inForce)
 	})
-	if out, err := proposeAndApprove(one, two, "keyring", "destroy", inForce, "--reason", "rotated"); err != nil {
+	if out, err := proposeAndApprove(one, two, "keys", "cluster", "destroy", inForce, "--reason", "rotated"); err != nil {
 		t.Errorf("%v %s", err, out)
 	}
 }

@@ -62,7 +62,7 @@ func (c *keyChange) serveKeys(p *testNode) {
 	if err = errors.Join(err, os.WriteFile(pin, []byte(modulePIN), 0o600)); err != nil {
 		c.t.Fatal(err)
 	}
-	c.run("keys", "pin", "--dir", p.cfg.Keys.Dir, "--role", "user", "--pin-file", pin)
+	c.run("keys", "pin", "--keys", p.cfg.Keys.Dir, "--role", "user", "--pin-file", pin)
 	args := append([]string{"keys", "serve", "--core-dumps", "--socket", socket}, c.ringFlags(p)...)
 	ctx, cancel := context.WithCancel(context.Background())
 	var serving sync.WaitGroup
@@ -86,7 +86,7 @@ func (c *keyChange) serveKeys(p *testNode) {
 func (c *keyChange) path(name string) string { return filepath.Join(c.f.dir, name) }
 
 func (c *keyChange) ringFlags(p *testNode) []string {
-	return []string{"--dir", c.rings[p].Dir, "--kek-file", c.rings[p].KEKFile}
+	return []string{"--keys", c.rings[p].Dir, "--kek-file", c.rings[p].KEKFile}
 }
 
 func (c *keyChange) run(args ...string) string {
@@ -183,9 +183,11 @@ func TestPaymentsAfterKeyRotationWithEveryLeader(t *testing.T) {
 	c := startKeyChange(t)
 	first, file := c.bj[0], c.path("offer.json")
 	c.generateKeys(first)
-	offer := []string{"keyring", "offer", "--keys", c.rings[first].Dir, "--kek", c.rings[first].KEKFile, "--out", file}
+	offer := []string{
+		"keys", "cluster", "offer", "--keys", c.rings[first].Dir, "--kek-file", c.rings[first].KEKFile, "--out", file,
+	}
 	for i, lacking := range []string{"110000-2, 110000-3", "110000-3"} {
-		_ = c.await(first, "unconfirmed on "+lacking+"\n", "keyring", "nodes")
+		_ = c.await(first, "unconfirmed on "+lacking+"\n", "keys", "cluster", "nodes")
 		err := c.await(first, "unconfirmed on "+lacking+":", offer...)
 		if _, missing := os.Stat(file); !errors.Is(err, command.ErrRefused) || missing == nil {
 			t.Fatalf("the keys were offered although %s lacked them: %v", lacking, err)
@@ -223,7 +225,7 @@ func TestNodeWithoutCurrentKeyDoesNotLead(t *testing.T) {
 	c.makeLeader(lacking)
 	c.generateKeys(holder)
 	offer := must(root.DecodeMember([]byte(c.run("directory", "offer", "--code", "110000", "--name", "北京市",
-		"--keys", c.rings[holder].Dir, "--kek", c.rings[holder].KEKFile))))
+		"--keys", c.rings[holder].Dir, "--kek-file", c.rings[holder].KEKFile))))
 	setStart := func(d *federation.DirectoryData, start time.Time) {
 		for i := range d.Members {
 			for j := range d.Members[i].Keys {

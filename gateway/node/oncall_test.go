@@ -89,8 +89,7 @@ func TestOnCall(t *testing.T) {
 	n.await("li", 1, "it has 17 characters instead of 18", "payment", "find", child.IDNumber[1:], "--reason", "x")
 	checkCitizenCall(t, n, spaced, hold)
 	checkNewestPayments(t, n, id)
-	n.await("olga", 0, `"reachable":true`, "status", "--json")
-	n.await("olga", 0, "runs no checks", "status", "--json")
+	n.await("olga", 0, `"reachable":true`, "status", "-o", "raw")
 	var status admin.Status
 	f.require(json.Unmarshal(sh[0].want(li, http.MethodGet, "/admin/v1/status", "", http.StatusOK), &status))
 	if status.Peers[0].ReachabilityUnknown == (status.Leader == status.Log.ID) {

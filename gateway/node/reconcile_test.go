@@ -62,7 +62,7 @@ func TestReconcileCommands(t *testing.T) {
 	say("there 10.00 on", "explain", peer, id)
 	say("version was accepted", "accept", peer, id)
 	say("310000  closed  payable 10.00", "close", peer, day)
-	say(`"signature":"`, "show", day, "--json")
+	say(`"signature":"`, "show", day, "-o", "json")
 	say(`missing_there "`+id, "run", "--peer=core", day)
 	file := filepath.Join(f.dir, "core.csv")
 	for amount, want := range map[string]string{

@@ -161,11 +161,11 @@ func TestRestoredFromDisks(t *testing.T) { //nolint:paralleltest // sessions use
 	r.checkRestored(bill, own.PaymentID, notice)
 
 	begin := approvalPattern.FindStringSubmatch(r.operate(command.ErrWaits, "recovery begin"))
-	r.staff.proposeAndApprove(r.staff.operators, "links", "begin", "310000") // as earlier releases did it
+	r.operate(command.ErrRefused, "links begin 310000", "gateway recovery begin")
 	r.staff.operators[1].must(nil, r.staff.adminArgs("acts", "approve", begin[1], "--digest", begin[2])...)
 	r.operate(command.ErrRefused, "recovery begin", "already begun")
 	var report admin.Recovery
-	err = json.Unmarshal([]byte(r.operate(nil, "recovery show --wait 2m --json")), &report)
+	err = json.Unmarshal([]byte(r.operate(nil, "recovery show --wait 2m -o json")), &report)
 	if err != nil || len(report.Peers) != 1 || report.Peers[0].State != admin.SourceDone || report.AlarmCount > 0 ||
 		report.Rebuilt.Holds < 3 || report.Rebuilt.Legs != 1 {
 		t.Fatalf("%+v, %v", report, err)

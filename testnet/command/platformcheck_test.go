@@ -15,7 +15,7 @@ import (
 	"gongji/testnet/topology"
 )
 
-// checkPlatforms runs `gateway platform check` against a real node. It shares the federation of TestSandbox.
+// checkPlatforms runs `gateway platforms check` against a real node. It shares the federation of TestSandbox.
 func checkPlatforms(t *testing.T, node topology.Node) {
 	for _, c := range []struct {
 		id, register, flags string
@@ -51,7 +51,7 @@ func checkPlatforms(t *testing.T, node topology.Node) {
 		if err != nil {
 			t.Fatal(err, &out)
 		}
-		err = p.Run(t.Context(), append(strings.Fields("platform check --url "+node.APIURL()+" "+c.flags), "--key", file))
+		err = p.Run(t.Context(), append(strings.Fields("platforms check --url "+node.APIURL()+" "+c.flags), "--key", file))
 		if gateway.Status(err) != c.status || !strings.Contains(out.String(), c.want) {
 			t.Errorf("%s: %v, want status %d and %q in\n%s", c.id, err, c.status, c.want, &out)
 		}

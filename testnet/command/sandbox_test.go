@@ -157,7 +157,7 @@ func TestSandbox(t *testing.T) {
 	if out, err := runCommand(t, "check", "--data", dir); err == nil || !strings.Contains(out, "charged_twice: ") {
 		t.Errorf("check: %v\n%s", err, out)
 	}
-	t.Run("platform check", func(t *testing.T) { checkPlatforms(t, node) })
+	t.Run("platforms check", func(t *testing.T) { checkPlatforms(t, node) })
 }
 
 // playWalletCalls runs the page's last script, and compares what it prints with the page.

@@ -71,7 +71,7 @@ func (f *federation) callWithin(ctx context.Context, r *region, method, path, bo
 	if strings.HasPrefix(path, "/v1/grants") && !f.isOld {
 		key = f.path(r.code, "app")
 	}
-	args := []string{"platform", "call", "--key", key, method, path}
+	args := []string{"platforms", "call", "--key", key, method, path}
 	if body != "" {
 		f.write("body.json", body)
 		args = append(args, f.path("body.json"))

@@ -140,7 +140,7 @@ func newProvince(t testing.TB, codes []string, families int, admit string) *prov
 }
 
 func nameFactors(who string) string {
-	return fmt.Sprintf("--name %s --key @%[1]s --key-passphrase @%[1]s.wrap --passphrase-file @%[1]s.word", who)
+	return fmt.Sprintf("--name %s --key @%[1]s --key-passphrase-file @%[1]s.wrap --passphrase-file @%[1]s.word", who)
 }
 
 // initRegion gives nodes and platform the same ids in every region, so that no id keeps regions apart.
