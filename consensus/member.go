@@ -2,11 +2,6 @@ package consensus
 
 // This file has the types that describe the members of a group for membership changes.
 
-import "errors"
-
-// ErrOlderMember means that the node responds, but its version does not support the call.
-var ErrOlderMember = errors.New("consensus: the node runs an older version")
-
 // Member is one member of a group, as recorded in the log.
 type Member struct {
 	ID    string

@@ -39,10 +39,6 @@ const (
 // Version is the newest parcel format that this program supports.
 const Version = 1
 
-// ProtocolPremiums is the first protocol version in which a region also maintains the register of its residents'
-// premiums, and understands the messages about it.
-const ProtocolPremiums = 3
-
 // ProtocolWallet is the first protocol version in which a region also understands the messages about wallet top-ups,
 // a beneficiary's summary and life events.
 const ProtocolWallet = 4

@@ -7,23 +7,19 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 
 	"gongji/consensus"
 )
 
 // ProbeNode asks who listens at an address. raft never checks that: it takes whoever answers for the member that it
-// has dialled. Errors: consensus.ErrOlderMember, the network's, ctx's.
+// has dialled. Errors: the network's, ctx's.
 func (n *Node) ProbeNode(ctx context.Context, addr string) (consensus.Presence, error) {
 	if addr == n.cfg.Advertise {
 		return n.describePresence(), nil
 	}
 	var out consensus.Presence
 	data, err := n.callNode(ctx, addr, callPresence, nil)
-	if errors.Is(err, consensus.ErrUnknown) { // a program that knows the call never refuses it
-		return out, consensus.ErrOlderMember
-	}
 	if err == nil {
 		err = json.Unmarshal(data, &out)
 	}

@@ -14,7 +14,7 @@ import (
 	"gongji/federation"
 )
 
-// The form of federation.ProtocolLaneSecrets. The receiver tells a secret from a content key by its length.
+// The form of a secret that several parcels share. The receiver tells a secret from a content key by its length.
 const (
 	laneSecretSize = 2 * crypto.KeySize
 	laneSaltSize   = 16

@@ -121,7 +121,7 @@ func TestNewNumberWithAnOlderRegion(t *testing.T) {
 	t.Parallel()
 	p := newPairTestbed(t, shanghai, beijing).newNodes(shanghai, 1)[0]
 	startAll(t, p)
-	deliverGrant(t, p, federation.ProtocolPremiums)
+	deliverGrant(t, p, federation.ProtocolWallet-1)
 	r := p.postLifeEvents(nil, newNumberBody(2)).Results[0]
 	if r.Code != "not_supported" || !strings.Contains(r.Reason.EN, "region 110000") {
 		t.Errorf("a new number: %+v", r)

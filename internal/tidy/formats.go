@@ -19,9 +19,10 @@ var releasedFormats = []string{
 
 // formatUsers may name those formats. Each is a folder or a file.
 var formatUsers = []string{
-	"gateway/internal/fsm",             // It replays old logs.
-	"gateway/internal/cluster/upgrade", // It is the gate.
-	"gateway/internal/simtest",         // Its fixtures write old data.
+	"gateway/internal/fsm",                               // It replays old logs.
+	"gateway/internal/cluster/upgrade",                   // It is the gate.
+	"gateway/internal/simtest",                           // Its fixtures write old data.
+	"gateway/command/internal/authority/officestatus.go", // It reads the format in the members' stored reports.
 }
 
 func checkOldFormats(t *Tree) []Finding {

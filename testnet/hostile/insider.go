@@ -157,8 +157,7 @@ func (x *Insider) Pack(to federation.Region, c federation.Content) ([]byte, erro
 		c.Time = time.Now()
 	}
 	if c.Protocol == 0 {
-		listed, _ := x.Directory.Member(x.Self)
-		c.Protocol = max(federation.Version, listed.Protocol)
+		c.Protocol = federation.ProtocolInbox
 	}
 	_, _ = rand.Read(c.ParcelID[:]) // never fails
 	return federation.Pack(x.Directory, x, x.Self, c)

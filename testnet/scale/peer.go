@@ -80,9 +80,6 @@ func (p *peer) pack(messages []federation.Message) ([]byte, error) {
 	c := federation.Content{
 		To: region, Epoch: 1, Ack: p.in.Ack(), Time: p.sentAt, Protocol: federation.ProtocolInbox, Messages: messages,
 	}
-	if p.wide.PairTopics {
-		c.Protocol = federation.ProtocolWallet
-	}
 	_, _ = rand.Read(c.ParcelID[:])
 	parcel, err := federation.Pack(p.Directory, p, p.Self, c)
 	if p.wide.PairTopics {

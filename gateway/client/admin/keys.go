@@ -37,7 +37,6 @@ type RegionKeys struct {
 const (
 	KeysListed      = "listed"
 	KeysUnavailable = "unavailable" // the node or its key module does not respond
-	KeysOlder       = "older"       // it runs a release that cannot list its keys
 )
 
 // NodeKeys are the signing and encryption keys that one member has.

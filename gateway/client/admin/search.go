@@ -67,7 +67,7 @@ type Findings struct {
 // Gap is a region whose part is missing.
 type Gap struct {
 	Region string `json:"region"`
-	// Code is no_answer, older_version, not_asked, not_relayed, incomplete, timeline, clearing, mask_only or
+	// Code is no_answer, not_asked, not_relayed, incomplete, timeline, clearing, mask_only or
 	// region_needed. The last has no Region: there are too many peers to query them all, so the caller should set
 	// Search.Region.
 	Code string `json:"code"`

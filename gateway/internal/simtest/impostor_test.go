@@ -145,7 +145,7 @@ func (g *lostRegion) requestHold() {
 // there is one.
 func (g *lostRegion) sendParcel(ctx context.Context, query *federation.Message) error {
 	c := federation.Content{
-		To: lostRegionPayerHome, Epoch: 1, Time: time.Now(), Protocol: federation.Version,
+		To: lostRegionPayerHome, Epoch: 1, Time: time.Now(), Protocol: federation.ProtocolInbox,
 		Ack: federation.Ack{Epoch: 1, Number: g.in.Applied, Chain: g.in.Chain}, Messages: g.waiting,
 	}
 	if query != nil {
@@ -287,7 +287,7 @@ func (s *regionSealer) Seal(public, content, additional []byte) ([]byte, []byte,
 
 func (s *regionSealer) Open(keyID string, wrapped, sealed, additional []byte) ([]byte, error) {
 	key, err := s.ring.Unwrap(keyID, wrapped)
-	if salt := 16; len(key) == 2*crypto.KeySize && len(sealed) > salt { // see federation.ProtocolLaneSecrets
+	if salt := 16; len(key) == 2*crypto.KeySize && len(sealed) > salt { // a secret that several parcels share
 		derived := s.suite.MAC(key, []byte("gongji-lane-key-v1\x00"), sealed[:salt])
 		key, sealed = derived[:crypto.KeySize], sealed[salt:]
 	}

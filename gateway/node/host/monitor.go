@@ -96,12 +96,7 @@ func labelRegion(of prometheus.Gatherer, code string) prometheus.GathererFunc {
 		families, err := of.Gather()
 		for _, f := range families {
 			for _, m := range f.GetMetric() {
-				labels := slices.Clone(m.GetLabel()) // the collector keeps the slice and its pairs
-				for i, l := range labels {
-					if l.GetName() == "region" {
-						labels[i] = &dto.LabelPair{Name: new("exported_region"), Value: l.Value}
-					}
-				}
+				labels := slices.Clone(m.GetLabel()) // the collector keeps the slice
 				labels = append(labels, &dto.LabelPair{Name: new("region"), Value: &code})
 				m.Label = labels
 			}

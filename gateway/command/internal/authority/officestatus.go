@@ -200,7 +200,7 @@ func (r *renewals) reportRenewals(out *officeReport, d federation.DirectoryData)
 
 // isBeforeSupported reports whether a member is not known to have finished its upgrade to release 0.6.0. That includes
 // a member without a report, because the releases before 0.4.0 send none.
-func isBeforeSupported(report papers.Report) bool { return report.Effects < ledger.FormatBills }
+func isBeforeSupported(report papers.Report) bool { return report.Effects < ledger.FormatServed }
 
 // judgeOldMembers names every member that may run a release before 0.6.0, however many there are. A closed member
 // counts as long as it has keys, because it still completes its payments.

@@ -44,7 +44,7 @@ type Repairer struct {
 
 // IsPossible reports whether a region can repair its core system. If that system has no native holds, the money of a
 // hold has never left the account, and the contract cannot show which debits are missing.
-func IsPossible(core adapters.Core, _ ledger.InForce) bool {
+func IsPossible(core adapters.Core) bool {
 	return core != nil && core.Capabilities().NativeHolds
 }
 

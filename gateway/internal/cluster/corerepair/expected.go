@@ -201,7 +201,7 @@ func (r *Repairer) readHold(id string) (*expected, error) {
 // FindGap returns what the core system lacks of one hold. It is empty for a hold from before a change of that system.
 func (r *Repairer) FindGap(ctx context.Context, id string) (ledger.CoreGap, error) {
 	in := r.Ledger.InForce()
-	if !IsPossible(r.Core, in) || in.History.InRecovery() {
+	if !IsPossible(r.Core) || in.History.InRecovery() {
 		return ledger.CoreGap{}, nil
 	}
 	e, found, err := r.examine(ctx, id)

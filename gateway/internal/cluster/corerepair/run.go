@@ -51,7 +51,7 @@ type run struct {
 func (r *Repairer) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		in := r.Ledger.InForce()
-		if !in.CoreLoss.IsRepairing() || in.History.InRecovery() || !IsPossible(r.Core, in) {
+		if !in.CoreLoss.IsRepairing() || in.History.InRecovery() || !IsPossible(r.Core) {
 			return
 		}
 		leader.Pause(ctx, r.CoreCall) // Calls that began before the approval may still be in progress.

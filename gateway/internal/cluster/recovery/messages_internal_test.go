@@ -29,7 +29,7 @@ func TestOfferOfAnOlderHomeMayBeAWallet(t *testing.T) {
 		Class: federation.Answer, ID: [federation.IDSize]byte{1}, Body: unmarked,
 		PersonsDigest: federation.PersonsDigest(sealer.Hash, [federation.SaltSize]byte{}, nil),
 	}
-	homes := map[uint16]string{federation.ProtocolPremiums: string(home), federation.ProtocolWallet: ""}
+	homes := map[uint16]string{federation.ProtocolWallet - 1: string(home), federation.ProtocolWallet: ""}
 	for protocol, want := range homes {
 		ticket, err := federation.SignSingle(dir, sealer, home, federation.Content{
 			To: "310000", Time: federationtest.Start(), ParcelID: [federation.IDSize]byte{1}, Protocol: protocol,

@@ -138,7 +138,7 @@ func (p *peerReading) fetchPage(ctx context.Context) ([]ledger.KeptMessage, erro
 	case record.Decode(data, tell) != nil:
 		return nil, errForm
 	case tell.Waits == ledger.WaitsOperators:
-		return nil, ErrNotResumed
+		return nil, errNotResumed
 	case tell.Waits != "":
 		return nil, errWaits
 	}

@@ -42,11 +42,7 @@ const (
 	largeMax, largeBytes = 4, 1 << 20
 )
 
-// Errors of Rebuilder.Ask.
-var (
-	ErrNotResumed = errors.New("recovery: the peer's operators have not resumed the link")
-	ErrOldPeer    = errors.New("recovery: the peer has resumed the link, but its version cannot return messages")
-)
+var errNotResumed = errors.New("recovery: the peer's operators have not resumed the link")
 
 // Rebuilder works for one node. It is safe for concurrent use.
 type Rebuilder struct {
@@ -132,7 +128,7 @@ func (r *Rebuilder) rebuildFrom(
 		err = r.proposeFacts(ctx, report, found)
 	}
 	if slices.Contains(history.Opaque, region) {
-		isLastTry := !report.Removed && (err == nil || errors.Is(err, ErrOldPeer))
+		isLastTry := !report.Removed && err == nil
 		report.Suspects, report.Scanned = r.Leftovers(ctx, region, isLastTry)
 	}
 	r.reportResult(ctx, report, &source, err)
@@ -141,8 +137,7 @@ func (r *Rebuilder) rebuildFrom(
 // isGone reports whether the recovery stops waiting for a peer that it has failed to read. That is a closed region that
 // has been silent for closedWait, and for which nothing waits.
 func (r *Rebuilder) isGone(history *ledger.History, peer federation.Region, failure error) bool {
-	if failure == nil || errors.Is(failure, ErrNotResumed) || errors.Is(failure, ErrOldPeer) ||
-		r.Now().Sub(history.Began) < closedWait {
+	if failure == nil || errors.Is(failure, errNotResumed) || r.Now().Sub(history.Began) < closedWait {
 		return false
 	}
 	in := r.Ledger.InForce()
@@ -155,9 +150,7 @@ func (r *Rebuilder) isGone(history *ledger.History, peer federation.Region, fail
 // reportResult writes the result of an attempt to the log, unless the log already has it.
 func (r *Rebuilder) reportResult(ctx context.Context, report *ledger.ReportSource, source *ledger.Source, err error) {
 	switch {
-	case errors.Is(err, ErrOldPeer):
-		report.Unproven = true
-	case errors.Is(err, ErrNotResumed):
+	case errors.Is(err, errNotResumed):
 		report.Waits = ledger.WaitsOperators
 	case err != nil:
 		report.Waits = ledger.WaitsUnreachable

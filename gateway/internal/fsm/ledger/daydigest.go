@@ -64,9 +64,3 @@ func (v View) ExtendChain(
 	c.Done = limit > 0
 	return c, err
 }
-
-// SignsChains reports whether a peer has closed a day with a hash chain. Such a peer cannot go back to the older text.
-func (v View) SignsChains(peer federation.Region) bool {
-	_, has := v.State.Get(state.Key(state.KeyPairDay, PartChains+string(peer)))
-	return has
-}

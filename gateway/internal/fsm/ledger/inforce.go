@@ -113,11 +113,6 @@ func (f InForce) ByInbox(peer federation.Region) bool {
 	return f.Directory != nil && !f.ReplaysBefore(FormatInbox) && f.Directory.ByInbox(f.Self, peer)
 }
 
-// AwaitsInbox reports whether the directory gives this region an inbox that its effects version cannot read yet.
-func (f InForce) AwaitsInbox() bool {
-	return f.Directory != nil && f.Format < FormatInbox && f.Directory.HasInbox(f.Self)
-}
-
 // IsPeer reports whether this region exchanges messages with another. Before FormatInbox that requires a pair entry,
 // because the releases then knew no others. A region that has left is nobody's peer.
 func (f InForce) IsPeer(peer federation.Region) bool {

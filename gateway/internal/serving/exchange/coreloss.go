@@ -52,7 +52,7 @@ func (t *term) runRepairs(ctx context.Context) error {
 func (t *term) askCapture(ctx context.Context, h *ledger.HoldRecord) error {
 	in := t.s.Ledger.InForce()
 	rejection := corerepair.Capture(ctx, t.s.Core, in.CoreLoss, h.ID, h.Take, repeatUntil(h))
-	if adapters.ReasonOf(rejection) != adapters.ReasonNotHeld || !corerepair.IsPossible(t.s.Core, in) {
+	if adapters.ReasonOf(rejection) != adapters.ReasonNotHeld || !corerepair.IsPossible(t.s.Core) {
 		return rejection
 	}
 	gap, err := t.confirmLoss(ctx, h, h.Placed)
@@ -89,7 +89,7 @@ func (t *term) confirmLoss(ctx context.Context, h *ledger.HoldRecord, made time.
 // awaitCapture makes a refund wait while the core system lacks its capture, because a rejection would be permanent. If
 // two operators have ended that debt, the refund becomes a suspense item.
 func (t *term) awaitCapture(h *ledger.HoldRecord, r *ledger.ReturnRecord, call coreCall) coreCall {
-	if h == nil || r.State != refund.ReturnRequested || !corerepair.IsPossible(t.s.Core, t.s.Ledger.InForce()) {
+	if h == nil || r.State != refund.ReturnRequested || !corerepair.IsPossible(t.s.Core) {
 		return call
 	}
 	return func(ctx context.Context) (state.Command, error) {

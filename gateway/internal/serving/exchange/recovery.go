@@ -57,25 +57,13 @@ func (s *Exchange) findAccount(ctx context.Context, sealed []byte) (ledger.Facts
 
 // askRecovery implements recovery.Rebuilder.Ask.
 func (s *Exchange) askRecovery(ctx context.Context, peer federation.Region, query []byte) ([]byte, error) {
-	ask := func(q *wirepb.LinkAsk) (*wirepb.LinkTell, error) {
-		a, err := s.Ask(ctx, peer, &wirepb.Body{Kind: &wirepb.Body_LinkAsk{LinkAsk: q}}, person.Person{})
-		return a.Body.GetLinkTell(), err
+	ask := &wirepb.LinkAsk{Day: append([]byte(recoveryMark), query...)}
+	a, err := s.Ask(ctx, peer, &wirepb.Body{Kind: &wirepb.Body_LinkAsk{LinkAsk: ask}}, person.Person{})
+	answer, ok := bytes.CutPrefix(a.Body.GetLinkTell().GetDay(), []byte(recoveryMark))
+	if !ok && err == nil {
+		return nil, ErrUnreachable // The recovery waits for a valid response.
 	}
-	tell, err := ask(&wirepb.LinkAsk{Day: append([]byte(recoveryMark), query...)})
-	if answer, ok := bytes.CutPrefix(tell.GetDay(), []byte(recoveryMark)); ok || err != nil {
-		return answer, err
-	}
-	link, err := s.readLink(peer)
-	if err != nil {
-		return nil, err
-	}
-	if tell, err = ask(&wirepb.LinkAsk{Numbers: linkNumbers(&link)}); err != nil {
-		return nil, err
-	}
-	if n := tell.GetNumbers(); n.GetInEpoch() != link.Out.Epoch || n.GetOutEpoch() != link.In.Epoch {
-		return nil, recovery.ErrNotResumed
-	}
-	return nil, recovery.ErrOldPeer
+	return answer, err
 }
 
 // checkAnnouncement looks at a response that nobody here has asked for. It may be meant for the cluster that has
