@@ -4,11 +4,11 @@ package releases_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -122,8 +122,10 @@ func (f *federation) wantLogReplayed() {
 
 func (f *federation) wantEqual(what string, got, want any) {
 	f.t.Helper()
-	if !reflect.DeepEqual(got, want) {
-		f.t.Fatalf("%s:\n got %+v\nwant %+v", what, got, want)
+	gotText, err1 := json.Marshal(got)
+	wantText, err2 := json.Marshal(want)
+	if f.must(err1, err2); !bytes.Equal(gotText, wantText) {
+		f.t.Fatalf("%s:\n got %s\nwant %s", what, gotText, wantText)
 	}
 }
 
