@@ -6,7 +6,7 @@ name: gongji
 services:
   # "run --rm testnet check" checks the running federation.
   testnet:
-    image: gongji-gateway:0.6.0
+    image: gongji-gateway:0.7.0-dev
     pull_policy: never # built locally, because an image with this name in a registry may belong to someone else
     build: {context: .., dockerfile: deploy/Containerfile, args: [GOPROXY, VERSION]}
     entrypoint: [/usr/bin/testnet]

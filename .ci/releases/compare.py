@@ -23,12 +23,16 @@ def to_millisecond(value: Any) -> Any:
 def may_have_changed(old: Any, new: Any, at: str) -> bool:
     if at.endswith("/day_over"):  # The responses were recorded on the day that they list.
         return old is False and new is True
-    return at.endswith("/cash_due") or (isinstance(old, str) and new in MOVED_ON.get(old, ()))
+    return isinstance(old, str) and new in MOVED_ON.get(old, ())
 
 
 def find_losses(old: Any, new: Any, at: str) -> Iterator[str]:
+    if at.endswith(("/message", "/message_zh", "/zh", "/en")) and new:  # A text may be reworded.
+        return
     if isinstance(old, dict):
         for key, value in old.items():
+            if key == "cash_due" and old.get("status") == "held":  # The hold may have expired since.
+                continue
             if isinstance(new, dict) and key in new:
                 yield from find_losses(value, new[key], f"{at}/{key}")
             else:

@@ -11,7 +11,7 @@ import (
 
 // source is the version of this source code. Between releases, it is the next release followed by "-dev".
 // deploy/build reads this line, and TestOneVersion lists the other files that state it.
-const source = "0.6.0"
+const source = "0.7.0-dev"
 
 // stamp is set by the linker, in deploy/build.
 var stamp string //nolint:gochecknoglobals // the linker can set nothing but a package variable

@@ -18,7 +18,7 @@ import (
 )
 
 // version repeats that of the gateway, whose packages this folder must not import. deploy/build can replace it.
-var version = "0.6.0"
+var version = "0.7.0-dev"
 
 // Exit statuses.
 const (

@@ -2,7 +2,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>gongji</groupId>
   <artifactId>gongji-client</artifactId>
-  <version>0.6.0</version>
+  <version>0.7.0-dev</version>
   <description>Client of the Gongji Gateway's API for platforms</description>
 
   <properties>

@@ -110,12 +110,12 @@ func TestEncodings(t *testing.T) {
 	}
 }
 
-// TestOlderEncodings reads the samples as data formats 6 to 9, 14 and 15 wrote them. They must be written again with
+// TestOlderEncodings reads the samples as data formats 6 to 9 and 14 to 16 wrote them. They must be written again with
 // the same bytes, because a node writes them beside older nodes until the format is raised.
 func TestOlderEncodings(t *testing.T) {
 	t.Parallel()
 	var older []byte
-	for _, format := range []string{"6", "7", "8", "9", "14", "15"} {
+	for _, format := range []string{"6", "7", "8", "9", "14", "15", "16"} {
 		lines, err := os.ReadFile("testdata/encodings-format" + format + ".txt")
 		if err != nil {
 			t.Fatal(err)

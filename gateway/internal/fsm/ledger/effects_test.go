@@ -63,6 +63,7 @@ func TestEffectsOfRelease(t *testing.T) {
 		"3dad299d-operators": ledger.FormatUpkeep, "098f75e6": ledger.FormatCorrections,
 		"098f75e6-exchange": ledger.FormatCorrections, "098f75e6-recovery": ledger.FormatCorrections,
 		"098f75e6-clearing": ledger.FormatCorrections, "098f75e6-operators": ledger.FormatCorrections,
+		"342a1137": ledger.FormatBills, "342a1137-bills": ledger.FormatBills, "342a1137-repair": ledger.FormatBills,
 	} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
