@@ -56,7 +56,7 @@ sim:
 scenario:
 	$(GO) test -count=1 -timeout 30m -tags integration ./testnet/...
 
-#? integration: run the integration tests, except those of the alerts (bash .ci/monitoring) and of old releases (make release-check)
+#? integration: run the integration tests, except those of the alerts (bash .ci/monitoring)
 integration:
 	bash .ci/integration
 
@@ -66,12 +66,12 @@ mutants:
 
 #? lint: run golangci-lint with .golangci.yml
 lint:
-	$(TOOL) golangci-lint run ./... ./.ci/releases/surface ./gateway/testdata/region ./testnet/internal/large/testdata/daemon
+	$(TOOL) golangci-lint run ./... ./gateway/testdata/region
 	linter=$$($(GO) tool -n -modfile=tools/go.mod golangci-lint) && cd consensus/raftlog/internal/gozstd && "$$linter" run
 
 #? fmt: format all Go files
 fmt:
-	$(TOOL) golangci-lint fmt ./... ./.ci/releases/surface ./gateway/testdata/region ./testnet/internal/large/testdata/daemon
+	$(TOOL) golangci-lint fmt ./... ./gateway/testdata/region
 
 #? golden: regenerate the golden files of the tests (review the diff before you commit)
 golden:
@@ -98,6 +98,6 @@ proto:
 check:
 	bash .ci/run
 
-#? release-check: run the image with Compose and Kubernetes, the arm64 and loong64 packages under emulation, a mount that hangs, and the programs of releases before 0.4.0 (needs root on Debian)
+#? release-check: run the image with Compose and Kubernetes, the arm64 and loong64 packages under emulation, and a mount that hangs (needs root on Debian)
 release-check: mounts
-	bash .ci/run containers architectures emulation old-releases
+	bash .ci/run containers architectures emulation

@@ -512,21 +512,16 @@ func TestBenchScenarios(t *testing.T) {
 	}
 }
 
-// TestBench builds release 0.5.0 and measures both sides. Both must archive and delete their evidence. In each
+// TestBench builds the newest release and measures both sides. Both must archive and delete their evidence. In each
 // deployment, the command compares the responses with the core systems' own tables.
 func TestBench(t *testing.T) {
-	table, report := compareWithRelease(t, "0.5.0")
-	if len(report.Omitted) > 0 || len(report.Deployments) != 10 || report.Deployments[0].Against != "098f75e6" {
+	table, report := runBench(t, "--runs", "1", "--clients-max", "8", "--load-accounts", "60")
+	if len(report.Omitted) > 0 || len(report.Deployments) != 10 || report.Deployments[0].Against != programtest.Newest {
 		t.Errorf("a deployment was not compared:\n%s", table)
 	}
 	if at := strings.Index(table, "| floor: 270 |"); at < 0 || at > strings.Index(table, "| embedded account store |") {
 		t.Errorf("the output does not lead with the deployments:\n%s", table)
 	}
-}
-
-func compareWithRelease(t *testing.T, release string) (string, bench.Report) {
-	t.Helper()
-	table, report := runBench(t, "--against", release, "--runs", "1", "--clients-max", "8", "--load-accounts", "60")
 	for _, name := range []string{
 		"64 clients, CPU ms per payment", "  of which state, bytes", "  of which archives, bytes",
 	} {
@@ -538,5 +533,4 @@ func compareWithRelease(t *testing.T, release string) (string, bench.Report) {
 	if u := report.Units; u.Moved.PaymentArchives <= 0 || u.Moved.State > u.Kept.State/2 {
 		t.Errorf("the payments have not left the state: %+v", u)
 	}
-	return table, report
 }

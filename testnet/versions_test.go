@@ -5,6 +5,7 @@ package main_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -27,71 +28,28 @@ import (
 	"gongji/testnet/topology"
 )
 
-// TestTwoVersions (R-24): under load, the nodes of a release are upgraded one after the other, rolled back, and
-// upgraded permanently. One region begins with its followers, one with its leader, and in the third a node also loses
-// its disk and gets the state from the other version. No node stops itself, and the invariants hold. Release 0.4.0
-// leaves unfinished bank work. A cashier works throughout the upgrade from release 0.5.0.
+// TestTwoVersions (R-24, R-45): under load, the nodes of the newest release are upgraded one after the other with
+// upgrade.hold, rolled back, and upgraded permanently. Beijing then goes first, and pays in both directions with peers
+// that stay on the release. One region begins with its followers, one with its leader, and in the third a node also
+// loses its disk and gets the state from the other version. No bill is declined, no node stops itself, and the
+// invariants hold.
 func TestTwoVersions(t *testing.T) {
-	t.Run("0.4.0", func(t *testing.T) { upgradeRelease(t, "3dad299d", 14) })
-	t.Run("0.5.0", func(t *testing.T) { upgradeRelease(t, "098f75e6", 15) })
-}
-
-// newestEffects is in the metrics of a region whose nodes are all upgraded.
-const newestEffects = "\ngongji_effects_version 16\n"
-
-// upgradeRelease upgrades a release that has an effects version.
-func upgradeRelease(t *testing.T, release string, effects int) {
-	t.Helper()
 	newer := programs.Testnet(t)
-	f, older := startRelease(t, release)
+	f, older := startRelease(t)
 	pairs := f.makeGrants()
-	var bank *mixedBank
-	var desk *mixedDesk
-	switch effects {
-	case 14:
-		bank = f.startBankWork(pairs)
-	case 15:
-		desk = f.openDesk(release, pairs[0])
-		f.afterStep = desk.settleAtOlderRegion
-	}
+	paidBefore := f.settleBill(pairs[0])
 	stop := f.startPayments(pairs)
 	f.replaceAll(newer, "upgrade: {hold: true}\n")
-	f.afterStep = nil
-	for _, r := range f.session.Regions {
-		f.awaitPage(r.Nodes[0].Admin+"/metrics", fmt.Sprintf("\ngongji_effects_version %d\n", effects))
-		f.awaitPage(r.Nodes[0].API+"/readyz", "the effects version remains "+strconv.Itoa(effects))
-	}
-	bank.wantSameBalances()
 	f.replaceAll(older, "")
-	switch effects {
-	case 1: // release 0.1.0 closes no days
-		f.replaceAll(newer, "")
-	case 4:
-		f.replaceRegions(f.session.Regions[:1], newer, "")
-		f.closeDaysAcrossVersions(f.session.Regions[0], f.session.Regions[1])
-		f.useWalletsAcrossVersions()
-		f.replaceRegions(f.session.Regions[1:2], newer, "")
-		f.awaitPage(f.session.Regions[1].Nodes[0].Admin+"/metrics", newestEffects)
-		f.changeOver()
-		f.replaceRegions(f.session.Regions[2:], newer, "")
-	default: // Later releases sign no empty days, and this federation has no unsigned past day with a payment.
-		f.replaceRegions(f.session.Regions[:1], newer, "")
-		f.awaitPage(f.session.Regions[0].Nodes[0].Admin+"/metrics", newestEffects)
-		for _, homes := range [][2]string{{upgradedRegion, "350100"}, {"350100", upgradedRegion}} {
-			useWallet(t, f.session, topology.Pair{
-				Payer: f.relative(homes[0], topology.Employee), Beneficiary: f.relative(homes[1], topology.Resident),
-				Visit: "310000",
-			})
-		}
-		bank.finish()
-		f.replaceRegions(f.session.Regions[1:], newer, "")
-	}
+	f.replaceRegions(f.session.Regions[:1], newer, "")
+	f.awaitPage(f.session.Regions[0].Nodes[0].Admin+"/metrics", newestEffects)
+	f.payAcrossVersions()
+	f.replaceRegions(f.session.Regions[1:], newer, "")
 	for _, r := range f.session.Regions {
 		f.awaitPage(r.Nodes[0].Admin+"/metrics", newestEffects)
 	}
+	f.reverseBill(pairs[0], paidBefore)
 	stop()
-	desk.finish()
-	bank.wantSameBalances()
 	if out, err := runTestnet(t, "check", "--data", f.dir); err != nil || out != allOK {
 		t.Errorf("%v\n%s", err, out)
 	}
@@ -102,28 +60,34 @@ func upgradeRelease(t *testing.T, release string, effects int) {
 		}
 	}
 	f.checkProcesses()
-	t.Logf("%d payments captured, %d declined", f.paid.Load(), f.declined.Load())
+	t.Logf("%d payments were captured", f.paid.Load())
 	f.interruptTestnet(t)
 }
+
+const (
+	// newestEffects is in the metrics of a region whose nodes are all upgraded.
+	newestEffects = "\ngongji_effects_version 16\n"
+	smallAmount   = "0.10"
+	// firstUnusedFamily has no part in the load or the demo scenario.
+	firstUnusedFamily = 3
+)
 
 // mixedFederation is a testnet of the release, whose nodes start by a script in their folder.
 type mixedFederation struct {
 	*testnetProcess
 
-	t              *testing.T
-	session        topology.Session // with the process ids that the test expects
-	captured       sync.Map         // payment id → client of the visit region
-	paid, declined atomic.Int64
-	lastDeclined   atomic.Int64 // when the most recently declined payment was requested, in Unix nanoseconds
-	nodesAreDown   atomic.Bool  // Each pair then takes only one turn in twelve, which saves much CPU time.
-	afterStep      func()       // If it is set, it runs whenever one more node of each region has been replaced.
+	t            *testing.T
+	session      topology.Session // with the process ids that the test expects
+	captured     sync.Map         // payment id → client of the visit region
+	paid         atomic.Int64
+	nodesAreDown atomic.Bool // Each pair then takes only one turn in twelve, which saves much CPU time.
 }
 
 // startRelease also returns the release's program.
-func startRelease(t *testing.T, release string) (*mixedFederation, string) {
+func startRelease(t *testing.T) (*mixedFederation, string) {
 	t.Helper()
 	dir := t.TempDir()
-	older, self := programs.Release(t, release), filepath.Join(dir, "testnet")
+	older, self := programs.Release(t), filepath.Join(dir, "testnet")
 	// A hard link would fail if the programs are on another file system.
 	if out, err := exec.CommandContext(t.Context(), "cp", older, self).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -145,26 +109,47 @@ func (f *mixedFederation) must(err error) {
 	}
 }
 
-// closeDaysAcrossVersions has an upgraded region and one of the release each close a day and run the clearing.
-func (f *mixedFederation) closeDaysAcrossVersions(newer, older topology.SessionRegion) {
-	f.awaitPage(newer.Nodes[0].Admin+"/metrics", newestEffects)
-	post := func(at topology.SessionRegion, path string) string {
-		response, err := http.Post(at.Nodes[0].Admin+"/admin/v1/"+path, "", http.NoBody)
-		f.must(err)
-		defer func() { f.must(response.Body.Close()) }()
-		body, err := io.ReadAll(response.Body)
-		f.must(err)
-		return string(body)
+// payAcrossVersions lets an account in the first region pay a bill in the second, and the other way round. Each bill is
+// then reversed. A wallet in each of the two also pays for a patient of the other.
+func (f *mixedFederation) payAcrossVersions() {
+	upgraded, released, third := f.session.Regions[0].Code, f.session.Regions[1].Code, f.session.Regions[2].Code
+	for i, regions := range [][2]string{{upgraded, released}, {released, upgraded}} {
+		payer, peer, family := regions[0], regions[1], firstUnusedFamily+i
+		pair := topology.Pair{
+			Payer:       f.findRelative(family, payer, topology.Employee),
+			Beneficiary: f.findRelative(family, third, topology.Resident), Visit: peer,
+		}
+		makeGrant(f.t, f.session, pair)
+		f.reverseBill(pair, f.settleBill(pair))
+		pair.Beneficiary, pair.Visit = f.findRelative(family, peer, topology.Resident), third
+		useWallet(f.t, f.session, pair)
 	}
-	for i, pair := range [][2]topology.SessionRegion{{newer, older}, {older, newer}} {
-		day := time.Now().AddDate(0, 0, -3-i).Format(time.DateOnly)
-		f.await(pair[0].Code+" closes a day with the other version", func() bool {
-			return strings.Contains(post(pair[0], "reconcile/"+pair[1].Code+"/"+day+"/close"), "gongji closed day 1")
-		})
-		f.await(pair[0].Code+" clears with the other version", func() bool {
-			statement := post(pair[0], "clearing/run")
-			return strings.Contains(statement, `"month"`) && !strings.Contains(statement, "left_out")
-		})
+}
+
+func (f *mixedFederation) findRelative(family int, region, scheme string) topology.Person {
+	return f.session.People[slices.IndexFunc(f.session.People, func(p topology.Person) bool {
+		return p.Family == family && p.Region == region && p.Scheme == scheme
+	})]
+}
+
+// settleBill returns a new bill that the pair's payer has paid.
+func (f *mixedFederation) settleBill(pair topology.Pair) client.PaymentRequest {
+	c, bill := newClient(f.t, apiAddresses(f.session, pair.Visit, "")...), paymentRequest(pair)
+	bill.Amount = smallAmount
+	var s client.Settlement
+	f.await("a bill is settled", func() bool { s = c.Settle(f.t.Context(), bill); return s.Final })
+	if s.Result != client.ResultPaid || s.Payment.Legs[0].Region != pair.Payer.Region {
+		f.t.Fatalf("%s has not paid the bill in %s: %+v, %+v", pair.Payer.Region, pair.Visit, s, s.Payment)
+	}
+	return bill
+}
+
+func (f *mixedFederation) reverseBill(pair topology.Pair, bill client.PaymentRequest) {
+	c := newClient(f.t, apiAddresses(f.session, pair.Visit, "")...)
+	var s client.Settlement
+	f.await("a bill is reversed", func() bool { s = c.Reverse(f.t.Context(), bill); return s.Final })
+	if s.Result != client.ResultReversed {
+		f.t.Errorf("the reversal in %s: %+v, %+v", pair.Visit, s, s.Payment)
 	}
 }
 
@@ -174,6 +159,7 @@ func (f *mixedFederation) replaceAll(path, settings string) {
 }
 
 func (f *mixedFederation) replaceRegions(regions []topology.SessionRegion, path, settings string) {
+	runsProgram := f.matchVersion(path)
 	var orders [][]*topology.SessionNode
 	var needsSnapshot *topology.SessionNode
 	for _, r := range regions {
@@ -198,16 +184,22 @@ func (f *mixedFederation) replaceRegions(regions []topology.SessionRegion, path,
 		f.nodesAreDown.Store(true)
 		for _, order := range orders {
 			f.awaitRestart(order[step])
+			f.awaitMatch(order[step].API+"/metrics", runsProgram)
 		}
 		f.nodesAreDown.Store(false)
 		f.awaitPayments()
-		if f.afterStep != nil {
-			f.afterStep()
-		}
 		if needsSnapshot != nil && step == 0 { // The other two nodes still have the other version.
 			f.awaitCount(needsSnapshot, "consensus_snapshots_installed_total")
 		}
 	}
+}
+
+// matchVersion returns a pattern for the metrics of a node that runs a program.
+func (f *mixedFederation) matchVersion(program string) *regexp.Regexp {
+	out, err := exec.CommandContext(f.t.Context(), program, "--version").Output()
+	f.must(err)
+	version := regexp.QuoteMeta(strings.Fields(string(out))[1])
+	return regexp.MustCompile(`\ngongji_build_info\{.*\bversion="` + version + `"`)
 }
 
 // wipeCommand begins the start script of a node that loses its disk.
@@ -351,12 +343,16 @@ func (f *mixedFederation) startPayments(pairs []topology.Pair) func() {
 	f.t.Cleanup(stop)
 	for i, pair := range pairs {
 		c := newClient(f.t, apiAddresses(f.session, pair.Visit, "")...)
+		pay := f.payAndRefund
+		if i%2 == 1 {
+			pay = f.settle
+		}
 		group.Go(func() {
 			for turn := 0; poll.Pause(ctx, 200*time.Millisecond); turn++ {
 				if f.nodesAreDown.Load() && turn%len(pairs) != i {
 					continue
 				}
-				if err := f.payAndRefund(context.WithoutCancel(ctx), c, pair); err != nil && ctx.Err() == nil {
+				if err := pay(context.WithoutCancel(ctx), c, pair); err != nil {
 					f.t.Error(err)
 				}
 			}
@@ -365,17 +361,32 @@ func (f *mixedFederation) startPayments(pairs []topology.Pair) func() {
 	return stop
 }
 
+func (f *mixedFederation) settle(ctx context.Context, c *client.Client, pair topology.Pair) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	defer cancel()
+	bill := paymentRequest(pair)
+	bill.Amount = smallAmount
+	s := c.Settle(ctx, bill)
+	for !s.Final && poll.Pause(ctx, 50*time.Millisecond) {
+		s = c.Settle(ctx, bill)
+	}
+	if s.Result != client.ResultPaid {
+		return fmt.Errorf("a bill in %s is not paid: %+v, %+v", pair.Visit, s, s.Payment)
+	}
+	f.captured.Store(s.Payment.PaymentID, c)
+	f.paid.Add(1)
+	return nil
+}
+
 func (f *mixedFederation) payAndRefund(ctx context.Context, c *client.Client, pair topology.Pair) error {
-	began, request := time.Now(), paymentRequest(pair)
-	request.Amount = "0.10"
+	request := paymentRequest(pair)
+	request.Amount = smallAmount
 	p, err := c.CreatePayment(ctx, request)
 	for err == nil && p.Status == client.PaymentRequested && poll.Pause(ctx, 50*time.Millisecond) {
 		p, err = c.Payment(ctx, p.PaymentID)
 	}
 	if err != nil || p.Status != client.PaymentHeld {
-		f.declined.Add(1) // the release declines some while a leader changes
-		f.lastDeclined.Store(began.UnixNano())
-		return err
+		return errors.Join(err, fmt.Errorf("a payment in %s is not held: %+v", pair.Visit, p))
 	}
 	p, err = c.Confirm(ctx, p.PaymentID, client.Confirmation{RequestID: client.NewRequestID()}, 5*time.Second)
 	if err != nil {

@@ -26,9 +26,6 @@ import (
 	"gongji/testnet/topology"
 )
 
-// Release is the git revision of release 0.2.0, the earliest that the benchmark can compare with.
-const Release = "a184ac6"
-
 // Options says what is measured.
 type Options struct {
 	Against  string // a git revision, or a folder with the gateway's source; "": only the working tree runs
@@ -268,7 +265,7 @@ func (b *benchmark) measureRun(ctx context.Context, s side, pay bool) (Sample, e
 
 // drive measures the three loads, and checks that the regions have recorded every payment.
 func (b *benchmark) drive(ctx context.Context, s side, f *federation) (Sample, error) {
-	f.load.GrantsExist, f.load.Settle = true, f.offersSettle(ctx)
+	f.load.GrantsExist, f.load.Settle = true, true
 	some, full := b.busyLoad("usual", clientsSome), b.busyLoad("full", clientsFull)
 	some.Profile, full.Profile = b.profileFile(s, "64-clients"), b.profileFile(s, "512-clients")
 	reports, err := load.RunSeries(ctx, f.load, []load.Load{b.loneLoad(), some, full})

@@ -20,10 +20,8 @@ import (
 )
 
 const (
-	// firstDeployed is release 0.5.0. Earlier releases are compared only with the embedded account store.
-	firstDeployed = "098f75e6"
-	walletsMax    = 30
-	walletAmount  = "500.00"
+	walletsMax   = 30
+	walletAmount = "500.00"
 	// accountsMin leaves two pairs with a wallet, and two without.
 	accountsMin = 4
 )
@@ -53,11 +51,6 @@ func (b *benchmark) measureDeployments(ctx context.Context, sides []side, report
 		report.Omitted = append(report.Omitted, "The deployments were not measured, because they need four accounts.")
 		return nil
 	}
-	against := b.Against
-	if runCommand(ctx, "git", "-C", b.root, "merge-base", "--is-ancestor", against, firstDeployed+"^") == nil {
-		against, sides = "", sides[1:]
-		report.Omitted = append(report.Omitted, "The deployments are not compared with a release before 0.5.0.")
-	}
 	report.Runs = b.Runs
 	for _, d := range []deployment{
 		{name: "PostgreSQL", start: startPostgres, measure: measurePostgres, rows: listPostgresRows},
@@ -75,7 +68,8 @@ func (b *benchmark) measureDeployments(ctx context.Context, sides []side, report
 		case err != nil:
 			return err
 		default:
-			report.Deployments = append(report.Deployments, d.rows(against, sites[0].rounds, sites[len(sites)-1].rounds)...)
+			rows := d.rows(b.Against, sites[0].rounds, sites[len(sites)-1].rounds)
+			report.Deployments = append(report.Deployments, rows...)
 		}
 	}
 	return nil
@@ -151,7 +145,7 @@ func (b *benchmark) takeTurns(ctx context.Context, d deployment, sites []*site, 
 			b.say("Run %d of %d: %s.", run+1, b.Runs, s.side.name)
 			err := s.use(ctx, s.side, 0, func(f *federation) error {
 				t := &turn{site: s, round: round{}}
-				f.load.GrantsExist, f.load.Settle = true, f.offersSettle(ctx)
+				f.load.GrantsExist, f.load.Settle = true, true
 				t.plain, t.wallets = splitWallets(d, f.load)
 				err := d.measure(ctx, t)
 				if s.rounds = append(s.rounds, t.round); s == sites[len(sites)-1] {

@@ -35,10 +35,6 @@ type Row struct {
 	Against string  `json:"against"` // what Base is
 	Base    float64 `json:"base"`
 	Ratio   float64 `json:"ratio"` // above 1 the gateway's figure is the worse one; 0: not measured
-
-	// No row has a goal. These fields are always zero, and remain for programs that read them.
-	Goal    float64 `json:"goal"`
-	Reached bool    `json:"reached"`
 }
 
 // Sample is one run of one side.

@@ -113,16 +113,3 @@ func TestScenariosHaveAColumnForEachSide(t *testing.T) {
 		"after 35 s of silence |  | not measured |",
 	)
 }
-
-// TestReportHasNoGoals: the tables have only measurements, and the JSON keeps its released fields.
-func TestReportHasNoGoals(t *testing.T) {
-	report := bench.CompareSamples("base", []bench.Sample{{}}, []bench.Sample{{}})
-	var tables strings.Builder
-	if err := report.Print(&tables); err != nil || strings.Contains(strings.ToLower(tables.String()), "goal") {
-		t.Errorf("error %v in\n%s", err, &tables)
-	}
-	raw, err := json.Marshal(report)
-	if err != nil || strings.Count(string(raw), `"goal":0,"reached":false`) != len(report.Rows) {
-		t.Errorf("error %v in %s", err, raw)
-	}
-}

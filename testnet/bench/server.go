@@ -129,12 +129,6 @@ func (f *federation) awaitReady(ctx context.Context) error {
 	})
 }
 
-// offersSettle reports whether a side is paid with settle. Release 0.5.0 and earlier ones get a hold and a
-// confirmation, as their own clients send them.
-func (f *federation) offersSettle(ctx context.Context) bool {
-	return load.OffersSettle(ctx, f.load.Regions[f.nodes[0].Region])
-}
-
 // advance moves the federation's clock forward, and returns the number of log entries that its nodes have applied.
 func (f *federation) advance(step time.Duration) (int, error) {
 	f.ahead += step

@@ -1,7 +1,7 @@
 package bench
 
 // This file measures what payments cost after their response: archiving, deletion, and the disk space that remains.
-// It advances the federation's clock, because release 0.2.0 deletes evidence only after 90 days.
+// It advances the federation's clock, so that archives are closed and evidence expires.
 
 import (
 	"cmp"

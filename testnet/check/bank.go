@@ -44,7 +44,6 @@ func (b *BankPayment) FindSerial(credit bool) string {
 // regionBank has a region's transfers and bank entries.
 type regionBank struct {
 	month        string // of the balances; empty if the region exports none of this
-	allocates    bool   // false if release 0.4.0 may still raise the region's alarms
 	transfers    []*client.AuditTransfer
 	unidentified []client.AuditBankEntry
 	balances     []client.AuditBalance
@@ -257,7 +256,7 @@ func (p *checkRun) checkTransfer(c *regionClearing, t *transferBooks) {
 	case !late || c.hasLateAlarm(t):
 	case t.confirmed.IsZero() && (!inRound || t.ReceivedAt.IsZero()): // in a round, the payee's word is enough
 		fail("unpaid")
-	case t.ReceivedAt.IsZero() && c.bank.allocates && !t.Alone && p.isDayOver(formatDay(t.confirmed)):
+	case t.ReceivedAt.IsZero() && !t.Alone && p.isDayOver(formatDay(t.confirmed)):
 		fail("not confirmed by its payee")
 	}
 	if p.isReceiptUnpaid(t, inRound) && !c.hasAlarm("receipt_unpaid", t.alarmID) {

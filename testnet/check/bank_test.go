@@ -226,18 +226,16 @@ func TestTransfersReachTheBank(t *testing.T) {
 
 // TestBothRegionsMissLateMoney (R-39, I-10): the payer has paid, and nothing has arrived.
 func TestBothRegionsMissLateMoney(t *testing.T) {
-	lose := func(upgraded bool, alarm string) func(*cleared) {
+	lose := func(alarm string) func(*cleared) {
 		return settle(func(s *settled) {
 			s.receive()
 			s.transfers[home].ReceivedAt = time.Time{}
-			s.world.lines[home][len(s.world.lines[home])-1].End.Allocations = upgraded
 			s.add(home, client.AuditLine{Alarm: &client.AuditAlarm{What: "transfer_late", ID: "r1/" + origin + alarm}})
 		})
 	}
 	runTamperings(t, check.Clearing, []tampering{
-		{"both have an alarm", "", lose(true, "/unconfirmed")},
-		{"the payer had one only before it paid", "is not confirmed by its payee", lose(true, "")},
-		{"the payer has release 0.4.0", "", lose(false, "")},
+		{"both have an alarm", "", lose("/unconfirmed")},
+		{"the payer had one only before it paid", "is not confirmed by its payee", lose("")},
 	})
 }
 

@@ -311,7 +311,6 @@ func (p *checkRun) readRegion(ctx context.Context, region Region) error {
 		return nil
 	}
 	p.regions[region.Code], b.clearing.bank.month = b.clearing, b.end.BalanceMonth
-	b.clearing.bank.allocates = b.end.Allocations
 	if b.clearing.complete = b.end.Complete; !b.end.Complete {
 		p.report.Incomplete = append(p.report.Incomplete, region.Code)
 	}

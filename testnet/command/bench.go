@@ -23,14 +23,14 @@ import (
 )
 
 // These repeat the defaults of the flags.
-const defaultAgainst, defaultRuns, defaultAccounts = "0.5.0", 3, 3000
+const defaultAgainst, defaultRuns, defaultAccounts = "0.6.0", 3, 3000
 
-// defaultRevision is that of defaultAgainst. Earlier releases had formerDefault as the flag's default.
-const defaultRevision, formerDefault = "098f75e6", "3f32f0cd"
+// defaultRevision is that of defaultAgainst.
+const defaultRevision = "342a1137"
 
 // benchCommand is the command that starts both sides itself and compares them.
 type benchCommand struct {
-	Against string `help:"Git revision or folder to compare with. Empty: none." default:"0.5.0" placeholder:"REV|DIR"`
+	Against string `help:"Git revision or folder to compare with. Empty: none." default:"0.6.0" placeholder:"REV|DIR"`
 
 	Runs         int           `help:"Number of runs of each side, alternating. 0: no comparison of costs." default:"3"`
 	Window       time.Duration `help:"Duration of each load." default:"8s"`
@@ -84,9 +84,6 @@ func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 	if b.Peers != 0 {
 		return b.runWithPeers(ctx, s, self)
 	}
-	if filepath.Base(b.Against) == "skeleton" { // Release 0.2.0 compared with this folder, which no longer exists.
-		b.Against = bench.Release
-	}
 	if b.Against == defaultAgainst {
 		b.Against = defaultRevision
 	}
@@ -124,9 +121,7 @@ func (b *benchCommand) prepareOutput() error {
 	return nil
 }
 
-func (b *benchCommand) hasOtherSide() bool {
-	return b.Against != defaultAgainst && b.Against != formerDefault
-}
+func (b *benchCommand) hasOtherSide() bool { return b.Against != defaultAgainst }
 
 func (b *benchCommand) hasScenario() bool {
 	return b.Long != 0 || b.Overload || b.Season || b.Delay != 0

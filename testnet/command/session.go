@@ -85,7 +85,7 @@ func checkFederation(dir string, session topology.Session, s check.Source) check
 		Regions: checkRegions(session), Source: s, Now: clockOf(dir), Started: session.Started, Journal: layout.Journal(),
 		Cores: map[string]func(context.Context) (*check.CoreBook, error){},
 	}
-	if written, err := os.Stat(layout.Session()); err == nil && f.Started.IsZero() { // an earlier release
+	if written, err := os.Stat(layout.Session()); err == nil && f.Started.IsZero() { // No testnet has started the nodes.
 		f.Started = written.ModTime()
 	}
 	for _, c := range session.Cores {

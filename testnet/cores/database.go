@@ -133,7 +133,7 @@ const (
 func readDatabase(ctx context.Context, c topology.SessionCore) (*check.CoreBook, error) {
 	b, a := check.NewCoreBook(), check.CoreAccount{}
 	year := "i.balc_year"
-	if !hasColumn(ctx, c, "balc_year") { // a testnet of an earlier release is running
+	if !hasColumn(ctx, c, "balc_year") { // The manual's example table has no such column.
 		year = strconv.Itoa(yearOf(time.Now()))
 	}
 	ownChange := "0"

@@ -62,7 +62,7 @@ type Options struct {
 	Quiet        map[string]API  // the clients of a second platform, for RunFlood
 	Pooled       map[string]API  // like Regions, with their own connections and the default pool, for RunFlood
 	Hurried      map[string]API  // like Regions, but their settle does not wait for the capture
-	Settle       bool            // pays each bill with settle, instead of a hold and a confirmation; see OffersSettle
+	Settle       bool            // pays each bill with settle, instead of a hold and a confirmation
 	Wallet       string          // the amount of each new grant's wallet; "": the grants pay from the account
 	Amount       string          // of each payment; "": 1.00
 	Pairs        []topology.Pair // who pays for whom

@@ -13,16 +13,9 @@ import (
 	"gongji/testnet/topology"
 )
 
-// cashier is an API with the calls that release 0.6.0 has added.
+// cashier is an API that settles bills.
 type cashier interface {
 	Settle(ctx context.Context, bill client.PaymentRequest) client.Settlement
-	Reverse(ctx context.Context, bill client.PaymentRequest) client.Settlement
-}
-
-// OffersSettle reports whether a region and its client have the call settle. It sends a request that changes nothing.
-func OffersSettle(ctx context.Context, region API) bool {
-	c, ok := region.(cashier)
-	return ok && c.Reverse(ctx, client.PaymentRequest{}).Reason != "not_supported"
 }
 
 // payBill returns when the payment is captured. The time is when the patient got the result, which may be earlier.

@@ -17,11 +17,10 @@ import (
 // Env is the environment variable that names a folder with the built programs. The path must be absolute.
 const Env = "GONGJI_PROGRAMS"
 
-// These precede the commit in the file names of a release's programs.
-const (
-	releasePrefix  = "gateway-"
-	commandsPrefix = "commands-"
-)
+// Newest is the commit of the newest release, the only one whose programs run beside today's.
+const Newest = "342a1137"
+
+const releaseName = "gateway-" + Newest
 
 const moduleName = "gateway-sdf"
 
@@ -49,17 +48,10 @@ func (f *Folder) Module(t testing.TB) string {
 	return f.provide(t, moduleName)
 }
 
-// Release returns the path of the program that .ci/releases/build makes of a commit. That program is the release's
-// testnet, whose command "node" runs a gateway node.
-func (f *Folder) Release(t testing.TB, commit string) string {
+// Release returns the path of the newest release's testnet, whose command "node" runs a gateway node.
+func (f *Folder) Release(t testing.TB) string {
 	t.Helper()
-	return f.provide(t, releasePrefix+commit)
-}
-
-// ReleaseCommands returns the path of a release's program gateway.
-func (f *Folder) ReleaseCommands(t testing.TB, commit string) string {
-	t.Helper()
-	return f.provide(t, commandsPrefix+commit)
+	return f.provide(t, releaseName)
 }
 
 // Remove deletes the programs that were built, but not those of Env. TestMain calls it after the tests.
@@ -100,17 +92,15 @@ func (f *Folder) buildOnce(ctx context.Context, name string) (string, error) {
 		return path, nil
 	}
 	args := []string{"go", "build", "-ldflags=-s -w", "-o", path, "gongji/" + name}
-	if name == moduleName {
+	switch name {
+	case moduleName:
 		args[len(args)-1] = "gongji/crypto/cmd/" + name
-	} else if kind, commit, ok := strings.Cut(name, "-"); ok {
+	case releaseName:
 		root, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "gongji").Output()
 		if err != nil {
 			return "", fmt.Errorf("failed to find the module's folder: %w", err)
 		}
-		args = []string{"bash", filepath.Join(strings.TrimSpace(string(root)), ".ci", "releases", "build"), commit, path}
-		if kind+"-" == commandsPrefix {
-			args = append(args, "./gateway")
-		}
+		args = []string{"bash", filepath.Join(strings.TrimSpace(string(root)), ".ci", "releases", "build"), Newest, path}
 	}
 	//nolint:gosec // A test names the program.
 	if out, err := exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput(); err != nil {

@@ -1,8 +1,9 @@
-//go:build integration && linux && oldreleases
+//go:build integration && linux
 
 package runbook_test
 
-// This file lets release 0.3.0 archive a payment, upgrades the nodes, and runs the procedures that need an old region.
+// This file runs the procedures that need a region of more than a year: its directory has expired, and it has archived
+// a payment.
 
 import (
 	"errors"
@@ -24,33 +25,30 @@ import (
 // firstPayments is the first payment archive in a node's folder.
 const firstPayments = "data/payments/payments-00000001.gpa"
 
-// TestUpgradeOfAnOldRegion (R-11, R-24, R-36, R-37): regions of release 0.3.0 are 402 days old. They are upgraded,
-// renew the expired directory, and verify and repair a payment archive. The archived bill is not paid again with other
-// spaces around its ID. Beijing, which the release's own commands have set up, then opts in to the upkeep.
-func TestUpgradeOfAnOldRegion(t *testing.T) {
+// TestProceduresOfAnAgedRegion (R-11, R-36, R-37): regions that were set up by hand are 402 days old. They renew the
+// expired directory, and verify and repair a payment archive. The archived bill is not paid again with other spaces
+// around its ID. Beijing then opts in to the upkeep.
+func TestProceduresOfAnAgedRegion(t *testing.T) {
 	f := newOldFederation(t)
-	release := programs.Release(t, "3f32f0cd")
 	f.startOldTrialBroker()
-	f.createRegionsWith(programs.ReleaseCommands(t, "3f32f0cd"))
+	f.createRegions()
 	f.addBackupTarget()
-	bj, running := f.beijing, map[node]*exec.Cmd{}
-	all := slices.Concat(bj.nodes, f.shanghai.nodes)
-	restart := func(program string, nodes ...node) {
-		for _, n := range nodes {
-			if process := running[n]; process != nil {
-				_, _ = process.Process.Kill(), process.Wait()
-			}
+	bj := f.beijing
+	var running []*exec.Cmd
+	restart := func() {
+		for _, process := range running {
+			_, _ = process.Process.Kill(), process.Wait()
 		}
-		for _, n := range nodes {
-			running[n] = f.startProgram(program, n, runner.Disturbance{ClockAhead: f.ahead})
+		running = nil
+		for _, n := range slices.Concat(bj.nodes, f.shanghai.nodes) {
+			running = append(running, f.startDisturbed(n, runner.Disturbance{ClockAhead: f.ahead}))
 		}
 		f.awaitReady(bj)
 		f.awaitReady(f.shanghai)
 	}
-	restart(release, all...)
+	restart()
 	f.addPeople()
 	f.grant(bj, "child", bj.child)
-	f.importTwoForms()
 	billWithID := func(id string) string {
 		bill := f.bill(bj, bj.child, "30.00", "auto")
 		return fill(t, bill, fmt.Sprintf(`"id":"request-%d"`, f.requests), fmt.Sprintf(`"id":%q`, id))
@@ -58,48 +56,20 @@ func TestUpgradeOfAnOldRegion(t *testing.T) {
 	paid := f.pay(bj, billWithID("   77    "), "captured")
 
 	f.ahead = 402 * 24 * time.Hour
-	restart(release, all...)
+	restart()
 	for _, n := range bj.nodes {
 		f.retry(n.folder, "ls "+firstPayments+" data/payments/index-*")
 	}
-
-	f.page("upgrade.md", "Upgrade and roll back").blocks(0)
-	for _, n := range all {
-		f.run(n.folder, f.page("earlier-releases.md", "Upgrading from 0.3.0").command("gateway check"))
-	}
-	for _, n := range all {
-		restart(programs.Testnet(t), n)
-	}
-	for _, r := range f.regions {
-		f.awaitEffects(r, "==")
-	}
 	f.ahead += 2 * time.Hour // An archive stays in the state for an hour.
-	restart(programs.Testnet(t), all...)
+	restart()
 	f.renewExpiredDirectory()
-	f.resolveDuplicate()
-	f.verify("upgrading, renewing an expired directory and resolving a duplicate")
+	f.verify("renewing an expired directory")
 
 	f.repairPaymentArchive(paid)
 	f.awaitError(bj, http.MethodPost, "/v1/payments", billWithID("77 "), "amount_exceeds_self_borne")
 	f.refund(bj, paid)
 	f.optInWhilePaying()
 	f.verify("repairing a payment archive, and opting in to the upkeep")
-}
-
-// createRegionsWith lets an old program create the authority's folder, the officers' keys and the regions' folders.
-func (f *federation) createRegionsWith(old string) {
-	f.t.Helper()
-	current := f.definitions
-	f.definitions += `
-gateway() {
-	case "$1 $2" in
-	"office key" | "office init" | "operators enroll" | "region "*) ` + old + ` "$@" ;;
-	*) command gateway "$@" ;;
-	esac
-}
-`
-	f.createRegions()
-	f.definitions = current
 }
 
 // optInWhilePaying sends payments from before the opt-in until the backup has the keys, and every node has a new

@@ -88,12 +88,7 @@ func (f *federation) setUp() {
 		f.awaitLinks(r)
 	}
 	pay := fill(f.t, f.setupStep("Try it on one machine").blocks(3)[2], "bj-", "110000/", "sh-", "310000/")
-	if f.isReleased { // The release does not offer settle.
-		f.run("", fill(f.t, pay, "/v1/payments/settle", "/v1/payments", `"amount":`, `"confirm": "auto", "amount":`),
-			`"status":"captur(ed|ing)".*"held":"0.01"`)
-	} else {
-		f.run("", pay, trialIsPaid)
-	}
+	f.run("", pay, trialIsPaid)
 	f.awaitOutput("lin", "gateway status", `(?s)leader .*: bj\d.*link .*: 310000.*ok +core`)
 	f.addFamily(f.shanghai)
 }
@@ -112,7 +107,7 @@ func (f *federation) setUpRegion(r *region, settings string) {
 		"hospital.request", "110000/hospital/hospital.request", "app.request", "110000/app/app.request")
 	text = regexp.MustCompile(`(?m)^(sites|core|core_owner|rules|institutions):.*\n`).ReplaceAllString(text, "")
 	text = regexp.MustCompile(`(\w+)\.card`).ReplaceAllString(text, "staff/$1/card.json")
-	if f.isReleased {
+	if f.isLax {
 		text = regexp.MustCompile(`(approve_imports|safe_passphrase_file):.*\n|, institutions: \[\w+]`).
 			ReplaceAllString(text, "")
 	}

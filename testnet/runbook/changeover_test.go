@@ -1,8 +1,8 @@
-//go:build integration && linux && oldreleases
+//go:build integration && linux
 
 package runbook_test
 
-// This file changes a federation of release 0.3.0 over to a clearing center.
+// This file changes a federation from rounds over to a clearing center.
 
 import (
 	"fmt"
@@ -19,59 +19,43 @@ import (
 	"gongji/testnet/topology"
 )
 
-// changeover is a testnet's folder from the release, in which each region has one node.
+// changeover is a testnet's folder without a clearing center, in which each region has one node.
 type changeover struct {
 	*calendar
 
-	release  string
-	upgraded map[string]bool
-	running  map[string]*exec.Cmd
+	running []*exec.Cmd
 }
 
-// TestChangeoverFromTheRelease (R-24, R-34, R-39): three regions of release 0.3.0 clear two months. Beijing and
-// Shanghai upgrade and change over in the first month, and Fuzhou upgrades in the second. Each day is cleared once, and
-// goes to the center exactly if both its regions could use it when they signed.
-func TestChangeoverFromTheRelease(t *testing.T) {
+// TestChangeoverToACenter (R-34, R-39): three regions get a center in the middle of a month. Each day is cleared once,
+// and goes to the center exactly if its regions had one when they signed.
+func TestChangeoverToACenter(t *testing.T) {
 	const bj, sh, fz = "110000", "310000", "350100"
 	c := startChangeover(t)
 	c.grantAll()
-	c.payAndClose(0, 10)
+	c.payAndClose(10)
 
-	c.upgrade(bj, sh)
 	script := c.page(clearingPage, "Change over to a center").blocks(1)[0]
 	account, center, _ := strings.Cut(script, "directory.json")
 	for _, code := range []string{sh, fz} {
 		center += fill(t, account, bj, code) + "directory.json\n"
 	}
 	c.publishInFolder(account + "directory.json" + center)
-	c.runClearing(bj, sh)
-	c.payAndClose(0, 11)
+	c.runClearing(bj, sh, fz)
+	c.payAndClose(11)
 	c.moveTo(1, 3)
-	first := []string{
-		bj + sh + " 10 round", bj + fz + " 10 round", sh + fz + " 10 round",
-		bj + sh + " 11 center", bj + fz + " 11 round", sh + fz + " 11 round",
-	}
-	c.wantDays(0, first...)
-
-	c.payAndClose(1, 3)
-	c.upgrade(fz)
-	c.runClearing(fz)
-	c.payAndClose(1, 4)
-	c.moveTo(2, 3)
-	c.wantDays(1,
-		bj+sh+" 03 center", bj+fz+" 03 round", sh+fz+" 03 round",
-		bj+sh+" 04 center", bj+fz+" 04 center", sh+fz+" 04 center")
-	c.wantDays(0, first...)
+	c.wantDays(
+		bj+sh+" 10 round", bj+fz+" 10 round", sh+fz+" 10 round",
+		bj+sh+" 11 center", bj+fz+" 11 center", sh+fz+" 11 center")
 	c.run("", "testnet check --data net")
 }
 
 func startChangeover(t *testing.T) *changeover {
 	t.Helper()
-	c := &changeover{calendar: newCalendar(t), upgraded: map[string]bool{}, running: map[string]*exec.Cmd{}}
-	c.release = programs.Release(t, "3f32f0cd")
+	c := &changeover{calendar: newCalendar(t)}
 	c.startTrialBroker()
-	c.run("", fmt.Sprintf("%s init --data net --kafka 127.0.0.1:19092 --base-port %d --load-accounts 3",
-		c.release, c.base))
+	plan := topology.Plan{BasePort: c.base, Kafka: fmt.Sprint("127.0.0.1:", c.base+92), LoadAccounts: 3, NoCenter: true}
+	must(t, topology.Make(c.layout.Dir, plan, time.Now()))
+	must(t, topology.NewSession(plan, func(string) int { return 0 }).Write(c.layout.Session()))
 	c.readFolder()
 	otherPeers := regexp.MustCompile(`(?m)^ *- id: \d+-[23]\n( +\w+: .*\n)*`)
 	for i := range c.session.Regions {
@@ -85,57 +69,28 @@ func startChangeover(t *testing.T) *changeover {
 	return c
 }
 
-func (c *changeover) stop(codes ...string) {
-	for _, code := range codes {
-		if process := c.running[code]; process != nil {
-			_, _ = process.Process.Kill(), process.Wait()
-		}
+// moveTo restarts all nodes on a day of one of the test's months.
+func (c *changeover) moveTo(month, day int) {
+	for _, process := range c.running {
+		_, _ = process.Process.Kill(), process.Wait()
 	}
-}
-
-// start gives the release its time as a disturbance, because only later versions read the folder's clock.
-func (c *changeover) start(codes ...string) {
-	for _, code := range codes {
-		program, clock := c.release, runner.Disturbance{ClockAhead: c.ahead}
-		if c.upgraded[code] {
-			program, clock = programs.Testnet(c.t), runner.Disturbance{}
-		}
-		c.running[code] = c.startProgram(program, node{folder: filepath.Join(netFolder, "nodes", code+"-1")}, clock)
+	c.running = nil
+	c.setClock(month, day)
+	for _, r := range c.session.Regions {
+		n := node{folder: filepath.Join(netFolder, "nodes", r.Nodes[0].ID)}
+		c.running = append(c.running, c.startDisturbed(n, runner.Disturbance{}))
 	}
 	for _, r := range c.session.Regions {
 		c.retry("", "curl -sS --fail-with-body "+r.Nodes[0].Admin+"/readyz")
 	}
 }
 
-func (c *changeover) upgrade(codes ...string) {
-	c.stop(codes...)
-	for _, code := range codes {
-		c.upgraded[code] = true
-	}
-	c.start(codes...)
-	for _, code := range codes {
-		r, _ := c.session.Region(code)
-		c.awaitEffects(&region{nodes: []node{{admin: r.Nodes[0].Admin}}}, "==")
-	}
-}
-
-func (c *changeover) moveTo(month, day int) {
-	var codes []string
-	for _, r := range topology.Regions() {
-		codes = append(codes, r.Code)
-	}
-	c.stop(codes...)
-	c.setClock(month, day)
-	c.start(codes...)
-}
-
 // payAndClose pays between all regions on the present day, and closes that day on the next.
-func (c *changeover) payAndClose(month, day int) {
+func (c *changeover) payAndClose(day int) {
 	c.payAll()
-	c.moveTo(month, day+1)
+	c.moveTo(0, day+1)
 	for _, r := range c.session.Regions {
-		c.retry("", c.in(r.Code,
-			"gateway reconcile close --day "+c.first.AddDate(0, month, day-1).Format(time.DateOnly)))
+		c.retry("", c.in(r.Code, "gateway reconcile close --day "+c.first.AddDate(0, 0, day-1).Format(time.DateOnly)))
 	}
 }
 
@@ -145,9 +100,9 @@ func (c *changeover) runClearing(codes ...string) {
 	}
 }
 
-// wantDays runs the clearing until both regions of each pair list exactly these days of a month as payable. A day is
-// written as the pair, the day of the month and the route.
-func (c *changeover) wantDays(month int, days ...string) {
+// wantDays runs the clearing until both regions of each pair list exactly these days of the first month as payable. A
+// day is written as the pair, the day of the month and the route.
+func (c *changeover) wantDays(days ...string) {
 	c.t.Helper()
 	want := map[string]int{}
 	for _, day := range days {
@@ -157,7 +112,7 @@ func (c *changeover) wantDays(month int, days ...string) {
 		found := map[string]int{}
 		for _, r := range c.session.Regions {
 			c.runClearing(r.Code)
-			for _, day := range c.listDays(r.Code, month) {
+			for _, day := range c.listDays(r.Code) {
 				found[day]++
 			}
 		}
@@ -168,9 +123,9 @@ func (c *changeover) wantDays(month int, days ...string) {
 	})
 }
 
-func (c *changeover) listDays(code string, month int) []string {
+func (c *changeover) listDays(code string) []string {
 	var days []string
-	s := c.readStatement(code, month)
+	s := c.readStatement(code, 0)
 	for _, r := range slices.Concat(s.Rounds, s.DoNotPay) {
 		route := map[bool]string{true: "round", false: "center"}[r.Settlement == 0] + r.Why
 		for _, p := range r.Pairs {

@@ -18,8 +18,13 @@ var coveredElsewhere = map[string]string{
 	"install.md": ".ci/packages",
 	"alarms.md":  ".ci/monitoring, which sets up Prometheus and Grafana",
 
-	"upgrade.md, Upgrading from 0.5.0":                     "a list of other procedures",
-	"earlier-releases.md, Upgrading from 0.4.0":            "TestUpgradeProcedures, and the setup's own use of --remember",
+	"Upgrading from 0.6.0": "a list of other procedures",
+	"Upgrading from 0.5.0": "a list of other procedures",
+	"Upgrading from 0.4.0": "a list of other procedures",
+	"Upgrading from 0.3.0": "a list of other procedures",
+
+	"Upgrade from a release before 0.6.0": "the tests that open the recorded folders of those releases",
+
 	"earlier-releases.md, Hosted regions with a shared CA": "TestProvince of package host",
 
 	"clearing.md, Irregular items": "TestClearingRunbook",

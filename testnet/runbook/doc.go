@@ -1,7 +1,6 @@
 // Package runbook tests the operations manual. The tests extract commands from its pages and run them, as an operator
 // would, against gateway processes, Apache Kafka and PostgreSQL. The package contains only tests. All but the check
-// that every procedure has a test need the build tag "integration". Those that run the programs of release 0.3.0 also
-// need "oldreleases".
+// that every procedure has a test need the build tag "integration".
 //
 // TestGuidesInEnglish and TestGuidesInChinese also compare the output in docs/guides with the real one. With -rewrite,
 // they write that output and the console's pictures into the guides.

@@ -46,7 +46,7 @@ type federation struct {
 	requests                  int           // numbers the platforms' requests
 	ahead                     time.Duration // of the nodes' clocks
 	server                    string        // the command with which startNodes runs a node
-	isReleased                bool          // region.yaml has only the settings that release 0.4.0 knows
+	isLax                     bool          // region.yaml lacks the safe defaults that a region can choose later
 	isOld                     bool          // see newOldFederation
 }
 

@@ -18,7 +18,7 @@ const oldSetupPage = "../testnet/runbook/testdata/released-setup.md"
 
 // oldSetupTests are the only tests that may use those commands, because no new region is set up with them.
 var oldSetupTests = [3]string{
-	"TestUpgradeOfAnOldRegion", "TestUpgradeProcedures/held_back", "TestManualProceduresOfAnOldRegion",
+	"TestProceduresOfAnAgedRegion", "TestUpgradeProcedures/held_back", "TestManualProceduresOfAnOldRegion",
 }
 
 // TestManualProceduresOfAnOldRegion does by hand what tokens and the upkeep do in a new region, on

@@ -30,7 +30,8 @@ var longestFirst = []string{
 	"TestThreeYears", "TestGuidesInEnglish", "TestGuidesInChinese", "TestMistakesOnAFollower",
 	"TestNodeProcedures", "TestRunbooks", "TestOfficeProcedures", "TestDeviceProcedures",
 	"TestPostgresProcedures", "TestStoreProcedures", "TestKeyProcedures", "TestDeviceProceduresWithOptions",
-	"TestManualProceduresOfAnOldRegion", "TestUpgradeOfAnOldRegion", "TestRestoreWithoutOnlyPairs", "TestMemberProcedures",
+	"TestManualProceduresOfAnOldRegion", "TestProceduresOfAnAgedRegion", "TestRestoreWithoutOnlyPairs",
+	"TestMemberProcedures",
 }
 
 // queue has the tests that have not ended, in the order of their turns. The first ones have the places.

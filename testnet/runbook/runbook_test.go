@@ -160,16 +160,11 @@ func (f *federation) passMidnight(day string) {
 // startDisturbed runs a node in the testnet's program.
 func (f *federation) startDisturbed(n node, d runner.Disturbance) *exec.Cmd {
 	f.t.Helper()
-	return f.startProgram(programs.Testnet(f.t), n, d)
-}
-
-// startProgram is startDisturbed with the testnet's program of any release.
-func (f *federation) startProgram(program string, n node, d runner.Disturbance) *exec.Cmd {
-	f.t.Helper()
 	log, err := os.OpenFile(f.path(n.folder, "gateway.log"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	must(f.t, err)
 	defer func() { _ = log.Close() }()
-	process := exec.CommandContext(f.t.Context(), program, "node", "--hooks", "--config", f.path(n.folder, "gateway.yaml"))
+	process := exec.CommandContext(f.t.Context(), programs.Testnet(f.t), "node", "--hooks", "--config",
+		f.path(n.folder, "gateway.yaml"))
 	process.Stderr, process.Env = log, append(os.Environ(), oneProcessor)
 	var input io.Writer
 	input, err = process.StdinPipe()

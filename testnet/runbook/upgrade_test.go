@@ -5,29 +5,28 @@ package runbook_test
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 )
 
-// TestUpgradeProcedures (R-24, R-37) upgrades the regions of release 0.4.0 one node at a time, and finishes upgrades
-// that a node holds back.
+// TestUpgradeProcedures (R-24, R-37) upgrades the regions of the newest release one node at a time, and follows the
+// steps for a node that holds an upgrade back and for a lost member.
 func TestUpgradeProcedures(t *testing.T) { //nolint:tparallel // newFederation makes the subtests parallel
 	t.Parallel()
-	t.Run("from 0.4.0", upgradeFromRelease)
+	t.Run("from the release", upgradeFromRelease)
 	t.Run("held back", finishHeldUpgrades)
 }
 
 // upgradeFromRelease lets the release's nodes write all data. Two procedures that need a restart follow the upgrade.
 func upgradeFromRelease(t *testing.T) {
 	f := newFederation(t)
-	f.isReleased = true
+	f.isLax = true
 	self, err := os.Executable()
 	must(t, err)
 	// The release's testnet cannot complete a setup, so runAsGateway does that. Its node ends with its input.
 	f.run("", "mkfifo input; ln -s "+self+" gateway")
 	f.server = fmt.Sprintf("%s=%s %s=%s %[4]s/gateway <> %[4]s/input",
-		testnetEnv, programs.Release(t, "3dad299d"), clockEnv, f.dir)
+		testnetEnv, programs.Release(t), clockEnv, f.dir)
 	f.startTrialBroker()
 	f.setUp()
 	f.server = "gateway"
@@ -77,37 +76,35 @@ func (f *federation) upgradeNodes() {
 			f.awaitLinks(r)
 			f.pay(f.shanghai, f.bill(f.shanghai, f.beijing.child, "1.00", "auto"), "captured")
 		}
-		f.awaitEffects(r, "==")
+		f.awaitEffects(r)
 	}
 }
 
-// finishHeldUpgrades: one node of each region holds the effects version back. Shanghai finishes its upgrade. Beijing
-// loses that node, and finishes without it.
+// finishHeldUpgrades: Beijing's third node never starts, so its leader waits to raise the effects version. The region
+// finishes without that node, and replaces it. A node of Shanghai restarts with upgrade.hold, and then without it.
 func finishHeldUpgrades(t *testing.T) {
 	f := newOldFederation(t)
 	f.startOldTrialBroker()
 	bj, sh := f.beijing, f.shanghai
 	f.createRegions()
-	f.configure(`\z`, f.page("upgrade.md", "Keep the option to roll back").blocks(1)[0], bj.nodes[2], sh.nodes[2])
-	f.startNodes(slices.Concat(bj.nodes, sh.nodes)...)
-	for _, r := range []*region{bj, sh} {
-		f.awaitText(r.nodes[2], "/metrics", "^consensus_commands_total [1-9]")
-		f.awaitText(r.nodes[0], "/readyz", "start "+r.nodes[2].id+" with")
-	}
-	f.kill(filepath.Join(bj.nodes[2].folder, "gateway.pid"))
+	lost, held := bj.nodes[2], sh.nodes[2]
 	bj.nodes = bj.nodes[:2]
+	f.startNodes(slices.Concat(bj.nodes, sh.nodes)...)
 
-	f.awaitEffects(sh, "<")
-	f.configure(`^upgrade:.*\n`, "", sh.nodes[2])
-	f.stopNodes(sh.nodes[2])
-	f.startNodes(sh.nodes[2])
-	f.awaitEffects(sh, "==")
+	f.awaitEffects(sh)
+	f.configure(`\z`, f.page("upgrade.md", "Keep the option to roll back").blocks(1)[0], held)
+	f.stopNodes(held)
+	f.startNodes(held)
+	f.awaitReady(sh)
+	f.configure(`^upgrade:.*\n`, "", held)
+	f.stopNodes(held)
+	f.startNodes(held)
 
-	f.awaitEffects(bj, "<")
+	f.awaitText(bj.nodes[0], "/readyz", lost.id)
 	f.configure(`\z`, f.page("upgrade.md", "A member is lost").command("without")+"\n", bj.nodes...)
 	f.stopNodes(bj.nodes...)
 	f.startNodes(bj.nodes...)
-	f.awaitEffects(bj, "==")
+	f.awaitEffects(bj)
 	f.awaitReady(bj)
 	f.awaitReady(sh)
 	f.addPeople()
@@ -122,10 +119,12 @@ func finishHeldUpgrades(t *testing.T) {
 	f.verify("upgrading without a member")
 }
 
-// awaitEffects waits until a comparison of a region's effects version with the newest known one is true.
-func (f *federation) awaitEffects(r *region, comparison string) {
+// awaitEffects waits until each node of a region has the newest effects version that it knows.
+func (f *federation) awaitEffects(r *region) {
 	f.t.Helper()
-	f.retry("", "CURL_CA_BUNDLE="+trustedCAs+" curl -s "+r.nodes[0].admin+`/metrics |
-		awk '{v[$1] = $2} END {known = v["gongji_effects_version_known"]
-		exit !(known && v["gongji_effects_version"] `+comparison+` known)}'`)
+	for _, n := range r.nodes {
+		f.retry("", "CURL_CA_BUNDLE="+trustedCAs+" curl -s "+n.admin+`/metrics |
+			awk '{v[$1] = $2} END {known = v["gongji_effects_version_known"]
+			exit !(known && v["gongji_effects_version"] == known)}'`)
+	}
 }

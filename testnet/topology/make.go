@@ -44,6 +44,8 @@ type Plan struct {
 	Backups string `json:"backups,omitempty"`
 	// PairTopics lists the regions without inboxes, as earlier releases did. The nodes create the topics of each pair.
 	PairTopics bool `json:"pair_topics,omitempty"`
+	// NoCenter leaves the clearing center out of the first directory, so the regions clear in rounds.
+	NoCenter bool `json:"no_center,omitempty"`
 	// Platform registers the load generator as a platform that signs its requests and uses mutual TLS.
 	Platform bool `json:"platform,omitempty"`
 	// Device means that the regions' keys are in a device. MakeWithModules sets it.

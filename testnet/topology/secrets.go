@@ -148,7 +148,7 @@ func makeDirectory(
 			return config.Root{}, err
 		}
 	}
-	if !plan.PairTopics { // a center needs an inbox
+	if !plan.PairTopics && !plan.NoCenter { // a center needs an inbox
 		if err := root.NameCenter(&data, CenterRegion); err != nil {
 			return config.Root{}, err
 		}

@@ -79,8 +79,8 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	}
 	base := o.Against
 	if base == "" {
-		_, _ = fmt.Fprintln(o.Progress, "Only the working tree runs. To compare, use --against with 3dad299d or a later "+
-			"revision (只运行当前源码；如需比较，请用 --against 指定 3dad299d 或更新的版本).")
+		_, _ = fmt.Fprintln(o.Progress, "Only the working tree runs. To compare, use --against with 342a1137 or a later "+
+			"revision (只运行当前源码；如需比较，请用 --against 指定 342a1137 或更新的版本).")
 	}
 	if _, missing := os.Stat(filepath.Join(base, "go.mod")); base != "" && missing != nil {
 		if base, err = runCommand(ctx, "bash", filepath.Join(root, ".ci", "releases", "build"), base); err != nil {
@@ -145,15 +145,11 @@ func (s *side) run(ctx context.Context, root, source string) error {
 
 // compile builds gateway/testdata/region as if the source had it. The source is not changed.
 func (s *side) compile(ctx context.Context, root, source string) error {
-	own, overlay := filepath.Join(root, "testnet", "internal", "large"), filepath.Join(s.dir, "overlay.json")
+	overlay := filepath.Join(s.dir, "overlay.json")
 	const region = "gateway/testdata/region/"
 	files := map[string]string{}
 	for _, name := range []string{"main.go", "seed.go", "core.go", "family/family.go"} {
 		files[region+name] = filepath.Join(root, region, name)
-	}
-	const collector = "internal/daemon/heap.go"
-	if _, err := os.Stat(filepath.Join(source, collector)); err != nil {
-		files[collector] = filepath.Join(own, "testdata", "daemon", "heap.go")
 	}
 	raw, err := json.Marshal(map[string]any{"Replace": files})
 	if err = errors.Join(err, os.WriteFile(overlay, raw, 0o600)); err == nil {
@@ -162,8 +158,8 @@ func (s *side) compile(ctx context.Context, root, source string) error {
 	}
 	if err != nil {
 		problem := bilingual.Parenthesized.Errorf(
-			"bench: failed to build %s; --grants needs revision 3dad299d or a later one",
-			"构建失败：--grants 需要 3dad299d 或更新的版本", source)
+			"bench: failed to build %s; --grants needs revision 342a1137 or a later one",
+			"构建失败：--grants 需要 342a1137 或更新的版本", source)
 		return fmt.Errorf("%w: %w", problem, err)
 	}
 	return nil

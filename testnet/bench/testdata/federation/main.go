@@ -1,6 +1,6 @@
 // Command federation runs one side of testnet bench: nine nodes and the broker in one process, with a clock that the
 // benchmark can advance. The benchmark compiles this file against each side's source, so it may use only the exported
-// API of release 0.2.0.
+// API of the newest release.
 //
 //	federation make DIR PORT ACCOUNTS
 //	federation migrate CONNECTION
