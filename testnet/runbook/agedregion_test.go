@@ -43,10 +43,13 @@ func TestProceduresOfAnAgedRegion(t *testing.T) {
 		for _, n := range slices.Concat(bj.nodes, f.shanghai.nodes) {
 			running = append(running, f.startDisturbed(n, runner.Disturbance{ClockAhead: f.ahead}))
 		}
+	}
+	awaitRegions := func() {
 		f.awaitReady(bj)
 		f.awaitReady(f.shanghai)
 	}
 	restart()
+	awaitRegions()
 	f.addPeople()
 	f.grant(bj, "child", bj.child)
 	billWithID := func(id string) string {
@@ -57,11 +60,13 @@ func TestProceduresOfAnAgedRegion(t *testing.T) {
 
 	f.ahead = 402 * 24 * time.Hour
 	restart()
+	f.confirmClocks()
 	for _, n := range bj.nodes {
 		f.retry(n.folder, "ls "+firstPayments+" data/payments/index-*")
 	}
 	f.ahead += 2 * time.Hour // An archive stays in the state for an hour.
 	restart()
+	awaitRegions()
 	f.renewExpiredDirectory()
 	f.verify("renewing an expired directory")
 
@@ -70,6 +75,19 @@ func TestProceduresOfAnAgedRegion(t *testing.T) {
 	f.refund(bj, paid)
 	f.optInWhilePaying()
 	f.verify("repairing a payment archive, and opting in to the upkeep")
+}
+
+// confirmClocks lets the regions serve after a long stop.
+func (f *federation) confirmClocks() {
+	f.t.Helper()
+	confirm := readSection(f.t, clockPage, "Confirm a clock").blocks(1)[0]
+	for _, r := range f.regions {
+		n := r.nodes[0]
+		f.logIn(r, operator)
+		f.retry("", fill(f.t, confirm, "URL", n.admin, "cat session", "cat "+f.sessionFile(operator, n))+
+			"curl -sS --fail-with-body "+n.admin+"/readyz")
+		f.awaitReady(r)
+	}
 }
 
 // optInWhilePaying sends payments from before the opt-in until the backup has the keys, and every node has a new

@@ -5,6 +5,7 @@ package runbook_test
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 )
@@ -80,31 +81,32 @@ func (f *federation) upgradeNodes() {
 	}
 }
 
-// finishHeldUpgrades: Beijing's third node never starts, so its leader waits to raise the effects version. The region
-// finishes without that node, and replaces it. A node of Shanghai restarts with upgrade.hold, and then without it.
+// finishHeldUpgrades: one node of each region restarts with upgrade.hold. Shanghai removes the setting. Beijing loses
+// that node, continues with upgrade.without, and replaces it. While the newest release has today's effects version, the
+// settings have nothing to hold back or to raise. Package upgrade tests that effect.
 func finishHeldUpgrades(t *testing.T) {
 	f := newOldFederation(t)
 	f.startOldTrialBroker()
 	bj, sh := f.beijing, f.shanghai
 	f.createRegions()
-	lost, held := bj.nodes[2], sh.nodes[2]
-	bj.nodes = bj.nodes[:2]
 	f.startNodes(slices.Concat(bj.nodes, sh.nodes)...)
+	for _, r := range []*region{bj, sh} {
+		f.awaitEffects(r)
+		f.stopNodes(r.nodes[2])
+		f.configure(`\z`, f.page("upgrade.md", "Keep the option to roll back").blocks(1)[0], r.nodes[2])
+		f.startNodes(r.nodes[2])
+		f.awaitReady(r)
+	}
+	f.kill(filepath.Join(bj.nodes[2].folder, "gateway.pid"))
+	bj.nodes = bj.nodes[:2]
 
-	f.awaitEffects(sh)
-	f.configure(`\z`, f.page("upgrade.md", "Keep the option to roll back").blocks(1)[0], held)
-	f.stopNodes(held)
-	f.startNodes(held)
-	f.awaitReady(sh)
-	f.configure(`^upgrade:.*\n`, "", held)
-	f.stopNodes(held)
-	f.startNodes(held)
+	f.configure(`^upgrade:.*\n`, "", sh.nodes[2])
+	f.stopNodes(sh.nodes[2])
+	f.startNodes(sh.nodes[2])
 
-	f.awaitText(bj.nodes[0], "/readyz", lost.id)
 	f.configure(`\z`, f.page("upgrade.md", "A member is lost").command("without")+"\n", bj.nodes...)
 	f.stopNodes(bj.nodes...)
 	f.startNodes(bj.nodes...)
-	f.awaitEffects(bj)
 	f.awaitReady(bj)
 	f.awaitReady(sh)
 	f.addPeople()
