@@ -63,6 +63,7 @@ func TestEffectsOfRelease(t *testing.T) {
 		"3dad299d-operators": ledger.FormatUpkeep, "098f75e6": ledger.FormatCorrections,
 		"098f75e6-exchange": ledger.FormatCorrections, "098f75e6-recovery": ledger.FormatCorrections,
 		"098f75e6-clearing": ledger.FormatCorrections, "098f75e6-operators": ledger.FormatCorrections,
+		"342a1137": ledger.FormatBills, "342a1137-bills": ledger.FormatBills, "342a1137-repair": ledger.FormatBills,
 	} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
@@ -163,7 +164,7 @@ func newEmptyReplica(t *testing.T, self federation.Region, hasBook bool, sum fed
 // or a newer leader sends it before.
 func TestNewFieldWaits(t *testing.T) {
 	t.Parallel()
-	f := ledgertest.WithCore(t)
+	f := ledgertest.WithCore(ledgertest.AtFormat(t, ledger.FormatFirst))
 	for upgraded := range 3 { // none, the payer's home, all
 		p, l := f.Asks("10.00")
 		f.Answers(l, hold.CallPerson, ledgertest.Facts(20000, 0))
