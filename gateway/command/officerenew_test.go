@@ -73,8 +73,8 @@ func TestOfficeStatusNamesEveryOldMember(t *testing.T) {
 	o.check(o.bus.Publish(t.Context(), federation.OfficeInbox(), old.sign(papers.Report{
 		Region: old.code, Made: time.Now(), Release: "0.5.0", Effects: 15, Upkeep: true, Subjects: true,
 	})))
-	o.must(o.status, `(?m)warn .*these run a release before 0.6.0.*: 110100$`, `"0.5.0": 110100`,
-		`(?m)warn .*no report, so they count as running a release before 0.6.0.*: 110200(, \d{6}){20}, 112300$`)
+	o.must(o.status, `"0.5.0": 110100`,
+		`(?m)warn .*not reported a finished upgrade to 0.6.0.*: 110100, 110200(, \d{6}){20}, 112300$`)
 	o.mustRefuse("directory alias 110000 --subject 北京市医疗保障局 --office @office"+onDraft,
 		"110100 would reject the directory")
 
@@ -82,11 +82,11 @@ func TestOfficeStatusNamesEveryOldMember(t *testing.T) {
 	for _, m := range o.members {
 		o.report(m, nil)
 	}
-	if said := o.must(o.status); strings.Contains(said, "before 0.6.0") {
+	if said := o.must(o.status); strings.Contains(said, "upgrade to 0.6.0") {
 		t.Error(said)
 	}
 	o.ahead = 8 * officeDay // An upgrade is permanent, so silence does not make a member old.
-	if said := o.must(o.status, "warn .*no recent report"); strings.Contains(said, "before 0.6.0") {
+	if said := o.must(o.status, "warn .*no recent report"); strings.Contains(said, "upgrade to 0.6.0") {
 		t.Error(said)
 	}
 }

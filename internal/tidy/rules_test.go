@@ -237,6 +237,7 @@ func otherFaults() []faultCase {
 		{rule: "comments-name-their-own", file: "gateway/x.go", text: doc + "const (\n\t// b is one.\n\ta = 1\n\tb = 2\n)\n"},
 		{rule: "todo-form", file: "gateway/x.go", text: doc + "// TODO: later\n"},
 		{rule: "todo-form", file: "gateway/x.go", text: doc + "// FIXME(#3): later\n"},
+		{rule: "old-formats", file: api, text: doc + "var old = in.Format < ledger.FormatWallet\n"},
 		{rule: "todo-form", file: ".ci/run", text: "# TODO later\n"},
 		{rule: "changelog", file: "CHANGELOG.md", text: "# Changelog\n\n## 1.0\n"},
 		{rule: "changelog", file: "CHANGELOG.md", gone: true},

@@ -83,9 +83,7 @@ func (f *draftFile) changeDraft(p *cli.Program, change func(d *federation.Direct
 	if err != nil {
 		return err
 	}
-	if allHaveInboxes(&d) {
-		dropExpired(&d)
-	}
+	dropExpired(&d)
 	text, err := root.Encode(d)
 	if err = cmp.Or(err, root.CheckRoom(old, d)); err != nil {
 		return err

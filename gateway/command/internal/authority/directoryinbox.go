@@ -89,13 +89,6 @@ func dropExpired(d *federation.DirectoryData) {
 	trusted.DropExpiredAuthorities(emm.New(), d)
 }
 
-// allHaveInboxes reports whether all members that are not closed read an inbox. Such members keep a history of keys.
-func allHaveInboxes(d *federation.DirectoryData) bool {
-	return !slices.ContainsFunc(d.Members, func(m federation.Member) bool {
-		return !m.HasInbox() && m.State != federation.MemberClosed
-	})
-}
-
 // withoutRetiredKeys returns the offered keys except those that are older than a listed key of the same use. An offer
 // has all keys of a key ring, the newest first, and must not bring back a key that the directory has dropped.
 func withoutRetiredKeys(d *federation.DirectoryData, offer federation.Member) []federation.Key {

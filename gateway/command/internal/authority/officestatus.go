@@ -91,7 +91,6 @@ func (c *officeStatus) Run(ctx context.Context, p *cli.Program, line *kong.Conte
 		out.add("directory", judgeOfficeEnds(r.live, r.now)...)
 		out.add("keys", judgeKeyEnds(r.live.Members(), r.now)...)
 		err = cmp.Or(err, r.reportRenewals(out, d))
-		out.add("members", r.judgeOldMembers()...)
 		out.add("members", r.judgeMembers(c.Offline)...)
 	}
 	if err = cmp.Or(err, out.err); err == nil && out.failed {
@@ -202,48 +201,24 @@ func (r *renewals) reportRenewals(out *officeReport, d federation.DirectoryData)
 // a member without a report, because the releases before 0.4.0 send none.
 func isBeforeSupported(report papers.Report) bool { return report.Effects < ledger.FormatServed }
 
-// judgeOldMembers names every member that may run a release before 0.6.0, however many there are. A closed member
-// counts as long as it has keys, because it still completes its payments.
-func (r *renewals) judgeOldMembers() []finding.Finding {
-	var old, unknown []string
-	for _, m := range r.live.Members() {
-		switch report := r.store.of(m.Code).Newest; {
-		case !isBeforeSupported(report), m.State == federation.MemberClosed && findKeysEnd(m).Before(r.now):
-		case report.Made.IsZero():
-			unknown = append(unknown, string(m.Code))
-		default:
-			old = append(old, string(m.Code))
-		}
-	}
-	var all []finding.Finding
-	add := func(codes []string, f finding.Finding) {
-		if len(codes) > 0 {
-			all = append(all, f.Show(strings.Join(codes, ", ")).Fix(
-				"Only peers of 0.6.0 or later are supported. Have each upgrade and report. See docs/operations/upgrade.md.",
-				"仅支持 0.6.0 及以后版本的对端。请各成员完成升级并发送报告，见 docs/operations/upgrade.zh-CN.md。"))
-		}
-	}
-	add(old, finding.Warn("these run a release before 0.6.0, or have not finished their upgrade",
-		"以下成员运行 0.6.0 之前的版本，或尚未完成升级"))
-	add(unknown, finding.Warn("these have sent no report, so they count as running a release before 0.6.0",
-		"以下成员没有报告，视为运行 0.6.0 之前的版本"))
-	return all
-}
-
-// judgeMembers groups the members that are not closed by what they last reported.
+// judgeMembers groups the members by what they last reported. It names every member that may run a release before
+// 0.6.0, however many there are. That includes a closed one with keys, because it still completes its payments.
 func (r *renewals) judgeMembers(isOffline bool) []finding.Finding {
 	var all []finding.Finding
-	var silent, behind, manual []string
+	var old, silent, behind, manual []string
 	releases := map[string][]string{}
 	for _, m := range r.live.Members() {
 		code, report := string(m.Code), r.store.of(m.Code).Newest
+		if isBeforeSupported(report) && (m.State != federation.MemberClosed || !findKeysEnd(m).Before(r.now)) {
+			old = append(old, code)
+		}
 		switch {
 		case m.State == federation.MemberClosed, report.Made.IsZero():
 			continue
 		case r.store.Read.Sub(report.Made) > silentAfter:
 			silent = append(silent, code)
 			continue
-		case isBeforeSupported(report): // judgeOldMembers names it.
+		case isBeforeSupported(report): // It is named above.
 		case report.Effects < ledger.FormatNewest:
 			behind = append(behind, code)
 		case !report.Upkeep:
@@ -254,6 +229,12 @@ func (r *renewals) judgeMembers(isOffline bool) []finding.Finding {
 	for _, release := range lists.Keys(releases) {
 		all = append(all, finding.Pass("members with this release", "运行该版本的成员").
 			Show(fmt.Sprintf("%q: %s", release, joinSome(releases[release]))))
+	}
+	if len(old) > 0 {
+		all = append(all, finding.Warn("these have not reported a finished upgrade to 0.6.0, so they count as older",
+			"以下成员尚未报告已完成升级到 0.6.0，视为更早的版本").Show(strings.Join(old, ", ")).Fix(
+			"Only peers of 0.6.0 or later are supported. Have each upgrade and report. See docs/operations/upgrade.md.",
+			"仅支持 0.6.0 及以后版本的对端。请各成员完成升级并发送报告，见 docs/operations/upgrade.zh-CN.md。"))
 	}
 	warn := func(codes []string, f finding.Finding) {
 		if len(codes) > 0 {
