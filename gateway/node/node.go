@@ -433,6 +433,7 @@ func (n *Node) Run(ctx context.Context) error {
 	finishAudit := n.startAudit(gctx, g)
 	for _, run := range []func(context.Context) error{
 		n.upgrader.Run, n.members.Run, n.monitorKeys, n.watchReadiness, n.api.WatchLeadership, n.runDrain,
+		n.certificates.Run, n.expiries.Run, // The gate needs an election, which needs valid certificates.
 	} {
 		g.Go(func() error { return run(gctx) })
 	}
@@ -471,9 +472,8 @@ func (n *Node) startWork(ctx context.Context, g *errgroup.Group) {
 		g.Go(func() error { return a.Run(ctx) })
 	}
 	for _, run := range []func(context.Context) error{
-		n.generations.Run, n.expiries.Run, n.certificates.Run, n.rotator.Run, n.upkeep.Run, n.runSnapshots,
-		n.shipper.Run, n.runRetention, n.admin.RunImport, n.watchListedKeys, n.directoryWatch.Run,
-		n.auditor.RunCheckpoints,
+		n.generations.Run, n.rotator.Run, n.upkeep.Run, n.runSnapshots, n.shipper.Run, n.runRetention,
+		n.admin.RunImport, n.watchListedKeys, n.directoryWatch.Run, n.auditor.RunCheckpoints,
 	} {
 		g.Go(func() error { return run(ctx) })
 	}

@@ -59,7 +59,7 @@ func TestNewRegionWaitsForItsMembers(t *testing.T) {
 	nodes[0].start()
 	nodes[1].start()
 	last.wantStop("upgrade.hold works only")
-	nodes[0].awaitReason("start " + last.cfg.NodeID + " without")
+	nodes[0].awaitReason("start " + last.cfg.NodeID + " with this release")
 	last.cfg.Upgrade.Hold = false
 	startAll(t, last)
 	for _, p := range nodes {
@@ -96,7 +96,7 @@ func TestUpgradeOfAnOlderRegion(t *testing.T) {
 
 	p.start()
 	nodes[1].start()
-	p.awaitReason("start " + lost + " without")
+	p.awaitReason("start " + lost + " with this release")
 	until(t, "a node leads", func() bool { return leader.IsKnown(p.node.Log()) })
 	const address = `{"platform":"a","url":"https://a.example/"}`
 	status, body := p.callAs(nil, http.MethodPost, "/admin/v1/notices/withdraw", address)

@@ -1,8 +1,8 @@
 package upgrade
 
-// This file is the gate. While a node's own state is below ledger.FormatServed, the node serves nothing and runs no
-// other work, so no code outside the state machine needs to know an older format. The version never falls, so the gate
-// never closes again.
+// This file is the gate. While a node's own state is below ledger.FormatServed, the node serves nothing, and does only
+// what an election needs. So no code outside the state machine needs to know an older format. The version never falls,
+// so the gate never closes again.
 
 import (
 	"cmp"
@@ -67,6 +67,9 @@ func (u *Upgrader) checkStart(ctx context.Context, announced map[string]int) err
 			older = append(older, id)
 		}
 	}
+	if len(older) == 0 && !u.Config.Hold || !u.isRegionOlder(ctx) {
+		return nil
+	}
 	if len(older) > 0 {
 		return bilingual.Errorf("%[1]s still runs a release before 0.6.0, or keeps its data format with upgrade.hold, "+
 			"so the region cannot upgrade node by node: stop all nodes, install this release on each, and then start "+
@@ -75,13 +78,10 @@ func (u *Upgrader) checkStart(ctx context.Context, announced map[string]int) err
 				"请停止全部节点，逐一安装本版本后再全部启动。在此之前，本节点可继续运行原版本",
 			strings.Join(older, ", "))
 	}
-	if u.Config.Hold && u.isRegionOlder(ctx) {
-		return errHold
-	}
-	return nil
+	return errHold
 }
 
-// isRegionOlder tells the region's format from that of a node which is still receiving the state.
+// isRegionOlder asks the leader, because this node and the other members may not have replayed the upgrade yet.
 func (u *Upgrader) isRegionOlder(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, readMax)
 	defer cancel()
@@ -98,8 +98,9 @@ func (u *Upgrader) ListReasons() []string {
 		return []string{"the leader has not activated the data format yet / 主节点尚未启用数据格式"}
 	default:
 		return []string{fmt.Sprintf("a new region, or one with data from before 0.6.0, begins only when all its members "+
-			"respond: start %[1]s without upgrade.hold, or list a member that is permanently lost in upgrade.without / "+
-			"新建的统筹区或存有 0.6.0 之前数据的统筹区须等全部成员响应后才开始服务：请启动 %[1]s 且不设 upgrade.hold；永久丢失的成员请列入 upgrade.without",
+			"respond: start %[1]s with this release and without upgrade.hold, or list a member that is permanently lost "+
+			"in upgrade.without / "+
+			"新建的统筹区或存有 0.6.0 之前数据的统筹区须等全部成员响应后才开始服务：请以本版本启动 %[1]s 且不设 upgrade.hold；永久丢失的成员请列入 upgrade.without",
 			waiting)}
 	}
 }

@@ -168,10 +168,11 @@ func (c *ForceRelease) SetSecond(name string) { c.Second = name }
 type ResumePayments struct{}
 
 // ChooseFirstCommand returns what a new leader has to put into the log before anything else; nil if no leg can be
-// waiting, or below FormatServed, where the upgrade comes first. Safe to call from anywhere.
+// waiting, or the format lacks the command. It also precedes an upgrade, which would otherwise decline the payments
+// that were waiting when the region stopped. Safe to call from anywhere.
 func (l *Ledger) ChooseFirstCommand(now time.Time) []byte {
 	due := l.NextDue()
-	if due.IsZero() || due.After(now.Add(payment.LegWait)) || l.InForce().Format < FormatServed {
+	if due.IsZero() || due.After(now.Add(payment.LegWait)) || l.InForce().ReplaysBefore(FormatNotices) {
 		return nil
 	}
 	return EncodeCommand(&ResumePayments{})

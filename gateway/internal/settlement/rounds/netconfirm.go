@@ -228,10 +228,15 @@ func (c *Clearer) suspectOrganizer(ctx context.Context, r *ledger.Round, absent 
 // passConfirmations gives a round's confirmations to another party, which may respond that it will not pay it.
 // A warning goes first, so that the last confirmation does not make the round payable there.
 func (c *Clearer) passConfirmations(ctx context.Context, to federation.Region, r *storedRound) error {
-	if r.isOpposed() {
-		if _, err := c.Ask(ctx, to, &ledger.ClearingAsk{Stop: &ledger.RoundHead{ID: r.ID}}); err != nil {
-			return err
+	object := func() error {
+		if !r.isOpposed() {
+			return nil
 		}
+		_, err := c.Ask(ctx, to, &ledger.ClearingAsk{Stop: &ledger.RoundHead{ID: r.ID}})
+		return err
+	}
+	if err := object(); err != nil {
+		return err
 	}
 	stopped := false
 	for first := 0; first < len(r.Signatures); first += signaturePage {
@@ -245,7 +250,7 @@ func (c *Clearer) passConfirmations(ctx context.Context, to federation.Region, r
 	if stopped {
 		return c.disputeRound(ctx, to, r.ID)
 	}
-	return nil
+	return object() // A peer that still runs release 0.3.0 would otherwise pay it.
 }
 
 // cutPage returns one page of a list. Pages count from 1, and any other page is empty.

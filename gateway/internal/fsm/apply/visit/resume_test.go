@@ -43,10 +43,10 @@ func TestResumePayments(t *testing.T) {
 	}
 }
 
-// TestNoResumeBeforeUpgrade: a leader that opens old data proposes the upgrade first.
+// TestNoResumeBeforeUpgrade: the first data format has no such command.
 func TestNoResumeBeforeUpgrade(t *testing.T) {
 	t.Parallel()
-	f := ledgertest.Family(ledgertest.AtFormat(t, ledger.FormatServed-1))
+	f := ledgertest.Family(ledgertest.AtFormat(t, ledger.FormatFirst))
 	_, _, mother := f.Kin()
 	f.Must(fuzhou, f.Bill(fuzhou, mother, "100.00"))
 	if first := f.Regions[fuzhou].Nodes[0].Machine.ChooseFirstCommand(f.Now.Add(time.Second)); first != nil {
