@@ -285,12 +285,10 @@ type AuditEnd struct {
 	Holds     int `json:"holds"`
 	Payments  int `json:"payments"`
 
-	// Complete is false if refunds, days, rounds or alarms are missing: the node runs release 0.2.0 or older, or its
-	// region has not finished the upgrade from such a release.
+	// Complete is false if refunds, days, rounds or alarms are missing, because the region is still converting its data.
 	Complete bool `json:"complete,omitempty"`
-	// BalanceMonth is the month of the balances, as 2026-12. It is empty if transfers and balances are missing: the node
-	// runs release 0.3.0 or older, or its region has not finished the upgrade from such a release.
+	// BalanceMonth is the month of the balances, as 2026-12. It is empty unless Complete is true.
 	BalanceMonth string `json:"balance_month,omitempty"`
-	// Allocations is true once the upgrade from release 0.4.0 is finished. A payer then has alarms for late receipts.
+	// Allocations says that a payer has alarms for late receipts. It is true if Complete is.
 	Allocations bool `json:"allocations,omitempty"`
 }

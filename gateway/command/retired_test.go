@@ -26,3 +26,19 @@ func TestRetiredKeyStopsNoRestore(t *testing.T) {
 		}
 	}
 }
+
+// TestCheckWarnsOfUpgradeSettings: both mistakes would keep a stopped region from serving again.
+func TestCheckWarnsOfUpgradeSettings(t *testing.T) {
+	t.Parallel()
+	r := newTrial(t)
+	r.joinRegion()
+	const plain, held = "110000/n1/gateway.yaml", "110000/n1/held.yaml"
+	if said, _ := r.want("check --config @" + plain); strings.Contains(said, "upgrade.") {
+		t.Error(said)
+	}
+	r.copyChanged(plain, held, "\nkeys:", "\nupgrade: {hold: true, without: [n1, bj3]}\nkeys:")
+	said, _ := r.want("check --config @"+held, "warn +config .*upgrade.hold is set", "warn +config .*not in peers: bj3")
+	if strings.Contains(said, "not in peers: n1") {
+		t.Error(said)
+	}
+}

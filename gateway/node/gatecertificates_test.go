@@ -33,16 +33,10 @@ func (r *certifiedRegion) wantRenewalAfterExpiry() {
 		p.start()
 	}
 	for _, p := range r.nodes {
-		for deadline := time.Now().Add(15 * time.Second); ; time.Sleep(100 * time.Millisecond) {
+		until(r.t, p.cfg.NodeID+" has renewed its expired certificate", func() bool {
 			block, _ := pem.Decode(must(os.ReadFile(p.cfg.TLS.CertFile)))
-			if must(x509.ParseCertificate(block.Bytes)).NotAfter.After(r.clock.now()) {
-				break
-			}
-			if time.Now().After(deadline) {
-				r.t.Fatalf("%s has not renewed its expired certificate at format %d: %q",
-					p.cfg.NodeID, p.node.Generations().Ledger.InForce().Format, p.readReadiness().Reasons)
-			}
-		}
+			return must(x509.ParseCertificate(block.Bytes)).NotAfter.After(r.clock.now())
+		})
 	}
 	until(r.t, "a node leads", func() bool { return leader.IsKnown(r.nodes[0].node.Log()) })
 }

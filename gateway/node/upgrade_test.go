@@ -89,7 +89,7 @@ func TestUpgradeOfAnOlderRegion(t *testing.T) {
 	})
 	p, lost := nodes[0], nodes[2].cfg.NodeID
 	p.stop()
-	p.wantStop(lost + " still runs a release before 0.6.0")
+	p.wantStop(lost + ". Such a region cannot upgrade node by node")
 	back := p.runOlderProgram(format)
 	until(t, "the older release runs again", func() bool { return leader.IsKnown(back) })
 	stopAll(nodes...)

@@ -110,7 +110,7 @@ const (
 
 // Report is the result of one check.
 type Report struct {
-	// Incomplete lists the regions whose release does not export refunds, days and rounds. I-10 leaves them out.
+	// Incomplete lists the regions that are still converting their data after an upgrade. I-10 leaves them out.
 	Incomplete []string
 
 	texts  [last + 1][]string

@@ -68,7 +68,7 @@ func (c *checkCommand) Run(ctx context.Context, s outputStreams) error {
 	}
 	for _, region := range report.Incomplete {
 		_ = narrate.Line(s.err, // only a note
-			"I-10 skips %s until all its nodes are upgraded. 该统筹区的节点全部升级之前，I-10 不检查该统筹区。", region)
+			"I-10 skips %s until its data is converted. 该统筹区的数据转换完成之前，I-10 不检查该统筹区。", region)
 	}
 	if !report.OK() {
 		return ErrBooks

@@ -45,6 +45,10 @@ func (s *grantSender) review(ctx context.Context) error {
 	for at, results := range s.results {
 		for i := range results {
 			r := &results[i]
+			if r.Key == "" && r.State != admin.GrantRejected {
+				return cli.RefuseWith("the region's leader has an earlier release: finish the upgrade first",
+					"本统筹区的主节点仍是较早的版本：请先完成升级")
+			}
 			inFile[r.Key] = true
 			plan.add(at, r)
 		}

@@ -32,7 +32,7 @@ type officeAdmit struct {
 	Region      []string `placeholder:"CODE" help:"Without invitations: the regions that you verified, in the same order."`
 	With        []string `placeholder:"CODE" help:"Open pairs with these members from today. all: every open member."`
 	Pilot       bool     `help:"Add the regions as pilots, not as open."`
-	Protocol    uint16   `help:"5: inbox. 1: pair topics, for older nodes. Default: 5 if region and federation allow it."`
+	Protocol    uint16   `help:"5: inbox. 1: pair topics. Default: 5 if region and federation allow it."`
 
 	loginFlags
 }

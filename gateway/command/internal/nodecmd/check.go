@@ -77,6 +77,9 @@ func (k *Check) Run(ctx context.Context, p *cli.Program) error {
 	for _, r := range conf.ListRetired() {
 		c.Report("config", finding.Warn("a retired key is ignored", "已停用的配置项被忽略").Show(r.Key).Fix(r.Step.EN, r.Step.ZH))
 	}
+	for _, f := range judgeUpgrade(conf) {
+		c.Report("config", f)
+	}
 	if f := c.CheckSettings(); c.failed == 0 || f.Verdict == finding.Failed {
 		c.Report("config", f)
 	}

@@ -13,7 +13,7 @@ import (
 type LinkCommands struct {
 	List linkList `cmd:"" help:"Show each link's status, route, sequence numbers and epoch."`
 
-	Begin linkBegin `cmd:"" help:"Start a new epoch with a peer, or a recovery after a restore (dual control)."`
+	Begin linkBegin `cmd:"" help:"Start a new epoch with a peer (dual control)."`
 
 	Resume      linkResume      `cmd:"" help:"Accept the new epoch of a peer that has restarted the link (dual control)."`
 	Differences linkDifferences `cmd:"" help:"List every hold, leg and refund that differs between the two regions."`

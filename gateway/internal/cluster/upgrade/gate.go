@@ -71,11 +71,12 @@ func (u *Upgrader) checkStart(ctx context.Context, announced map[string]int) err
 		return nil
 	}
 	if len(older) > 0 {
-		return bilingual.Errorf("%[1]s still runs a release before 0.6.0, or keeps its data format with upgrade.hold, "+
-			"so the region cannot upgrade node by node: stop all nodes, install this release on each, and then start "+
-			"them. Until then, this node can run its previous release (see docs/operations/earlier-releases.md)",
-			"%[1]s 仍在运行 0.6.0 之前的版本，或以 upgrade.hold 保持旧的数据格式，因此本统筹区不能逐个节点升级："+
-				"请停止全部节点，逐一安装本版本后再全部启动。在此之前，本节点可继续运行原版本",
+		return bilingual.Errorf("these nodes still run a release before 0.6.0, or keep its data format with "+
+			"upgrade.hold: %[1]s. Such a region cannot upgrade node by node: stop all nodes, install this release on "+
+			"each, and then start them. This node has converted nothing, so its previous release can run again "+
+			"(see docs/operations/earlier-releases.md)",
+			"以下节点仍在运行 0.6.0 之前的版本，或以 upgrade.hold 保持旧的数据格式：%[1]s。这样的统筹区不能逐个节点升级："+
+				"请停止全部节点，逐一安装本版本后再全部启动。本节点尚未转换任何数据，可以重新运行原版本",
 			strings.Join(older, ", "))
 	}
 	return errHold
