@@ -512,8 +512,8 @@ func TestBenchScenarios(t *testing.T) {
 	}
 }
 
-// TestBench builds the newest release and measures both sides. Both must archive and delete their evidence. In each
-// deployment, the command compares the responses with the core systems' own tables.
+// TestBench builds the newest release and measures both sides. Both must archive and delete their evidence.
+// In each deployment, the command compares the responses with the core systems' own tables.
 func TestBench(t *testing.T) {
 	table, report := runBench(t, "--runs", "1", "--clients-max", "8", "--load-accounts", "60")
 	if len(report.Omitted) > 0 || len(report.Deployments) != 10 || report.Deployments[0].Against != programtest.Newest {

@@ -271,7 +271,8 @@ func TestRenewalFromFile(t *testing.T) {
 	o.must(revoke + "@office/authority.crl --serial 03")
 	o.ahead = 715 * officeDay
 	o.request(second)
-	o.mustRefuse(o.status, "FAIL +directory.*version and expiry", "FAIL +keys.*110100", "not reported a finished upgrade.*110000")
+	o.mustRefuse(o.status, "FAIL +directory.*version and expiry", "FAIL +keys.*110100",
+		"not reported a finished upgrade.*110000")
 	o.renewWithExceptions("would expire before")
 	o.mustRefuse("directory trust --crl @old.crl"+onDraft, "newer revocation list")
 	o.publish("expire within 60 days.*110100")

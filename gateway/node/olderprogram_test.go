@@ -46,7 +46,7 @@ func (p *testNode) runOlderProgram(format int) *raftlog.Node {
 	go func() { done <- log.Run(ctx) }()
 	p.stop = sync.OnceFunc(func() {
 		cancel()
-		<-done
+		p.f.require(<-done)
 	})
 	p.f.t.Cleanup(p.stop)
 	return log

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync/atomic"
+	"strings"
 	"testing"
 	"time"
 
@@ -84,8 +85,9 @@ func (f *federation) confirmClocks() {
 	for _, r := range f.regions {
 		n := r.nodes[0]
 		f.logIn(r, operator)
-		f.retry("", fill(f.t, confirm, "URL", n.admin, "cat session", "cat "+f.sessionFile(operator, n))+
-			"curl -sS --fail-with-body "+n.admin+"/readyz")
+		// The confirmation makes the session expire, so a retry fails although it has worked.
+		request := fill(f.t, confirm, "URL", n.admin, "cat session", "cat "+f.sessionFile(operator, n))
+		f.retry("", strings.TrimSpace(request)+" || true\ncurl -sS --fail-with-body "+n.admin+"/readyz")
 		f.awaitReady(r)
 	}
 }

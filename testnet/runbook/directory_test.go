@@ -48,20 +48,19 @@ func (f *federation) goBackToPairTopics() {
 	f.awaitOutput(operator, "gateway links list", "310000.*pair_topics")
 }
 
-// changeOverToInboxes needs goBackToPairTopics. It does not wait a day before step 5, which the command only warns of.
+// changeOverToInboxes needs goBackToPairTopics. It does not wait a day before step 4, which the command only warns of.
 func (f *federation) changeOverToInboxes() {
-	steps := f.page("earlier-releases.md", "Change over to inboxes").blocks(6)
-	f.run("", fill(f.t, steps[0], "URL", f.beijing.nodes[0].admin), "gongji_effects_version 1")
-	f.inRegions(steps[1])
-	f.run("", fill(f.t, steps[2], "110000 310000", "310000"), "protocol changes from 1 to 5")
+	steps := f.page("earlier-releases.md", "Change over to inboxes").blocks(5)
+	f.inRegions(steps[0])
+	f.run("", fill(f.t, steps[1], "110000 310000", "310000"), "protocol changes from 1 to 5")
 	f.awaitVersion()
 	for _, r := range f.regions {
-		routes := strings.TrimSpace(steps[3]) + " | grep -w inbox"
+		routes := strings.TrimSpace(steps[2]) + " | grep -w inbox"
 		f.retry(r.nodes[0].folder, f.as(operator, r.nodes[0], routes))
 	}
-	f.run("", steps[4], `no longer need an entry \(1\)`)
+	f.run("", steps[3], `no longer need an entry \(1\)`)
 	f.awaitVersion()
-	f.run(f.beijing.nodes[0].folder, steps[5], "--delete")
+	f.run(f.beijing.nodes[0].folder, steps[4], "--delete")
 	f.inRegions("gateway kafka check")
 }
 
@@ -153,10 +152,10 @@ func (f *federation) leaveAndRejoinInboxes() {
 	f.run("", fill(f.t, back[1], "310000", f.fuzhou.code), `pair entries: 2`)
 	f.awaitVersion()
 	f.verify("returning to pair topics")
-	steps := f.page("earlier-releases.md", "Change over to inboxes").blocks(6)
-	f.run("", fill(f.t, steps[2], "110000 310000", f.fuzhou.code), `protocol changes from 1 to 5`)
+	steps := f.page("earlier-releases.md", "Change over to inboxes").blocks(5)
+	f.run("", fill(f.t, steps[1], "110000 310000", f.fuzhou.code), `protocol changes from 1 to 5`)
 	f.awaitVersion()
-	f.run("", steps[4], `no longer need an entry \(2\)`)
+	f.run("", steps[3], `no longer need an entry \(2\)`)
 	f.awaitVersion()
 }
 

@@ -120,7 +120,7 @@ func (s *recoveryShow) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	if s.OutputFlag.WantsJSON() {
+	if s.WantsJSON() {
 		err = p.EncodeJSON(r)
 	} else {
 		err = p.Print("%s", s.formatReport(p.Out, &r))
@@ -149,7 +149,7 @@ func (s *recoveryShow) awaitReport(ctx context.Context, p *cli.Program) (admin.R
 		default:
 			return r, nil
 		}
-		if !s.OutputFlag.WantsJSON() { // A script may parse both output streams.
+		if !s.WantsJSON() { // A script may parse both output streams.
 			s.ReportRetry(err)
 		}
 	}

@@ -95,6 +95,7 @@ func TestBillTagIsUsedAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, isUpgradedFirst := range []bool{true, false} {
 		t.Run(strconv.FormatBool(isUpgradedFirst), func(t *testing.T) {
+			t.Parallel()
 			withOlderRegion(t, func(w *restoretest.LostRegion, _ *terminatingCore, upgrade func()) {
 				w.TakeBackup()
 				upgrade()

@@ -54,7 +54,7 @@ func (p *Part) Rows() ([]admin.GrantRow, error) {
 
 func (p *Part) pack(rows []admin.GrantRow) error {
 	data, err := json.Marshal(rows)
-	p.packed = slices.Clone(s2.Encode(nil, data))
+	p.packed = slices.Clone(s2.Encode(nil, data)) //nolint:staticcheck // Nothing is stored in this format.
 	return err
 }
 

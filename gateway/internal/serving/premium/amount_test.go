@@ -14,11 +14,13 @@ import (
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
-// setPremium replaces the home's resident premium from today, and reports whether that was accepted.
-func (o *taxOffices) setPremium(p policy.Premium) bool {
+// setPremium replaces the home's resident premium from today.
+func (o *taxOffices) setPremium(p policy.Premium) {
 	o.t.Helper()
 	p.Purpose, p.SeasonFrom, p.SeasonTo = policy.PurposeResidentPremium, 901, 1231
-	return o.putPremium(date.Of(time.Now()), p)
+	if !o.putPremium(date.Of(time.Now()), p) {
+		o.t.Fatalf("the premium was rejected: %+v", p)
+	}
 }
 
 func (o *taxOffices) setDue(fen int64) {

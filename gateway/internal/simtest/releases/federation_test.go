@@ -216,8 +216,8 @@ func (f *federation) run(args ...string) error {
 	return nil
 }
 
-// operate repeats an operator's command in a region until it succeeds.
-func (f *federation) operate(region string, args ...string) {
+// operate repeats an operator's command in Beijing until it succeeds.
+func (f *federation) operate(args ...string) {
 	f.t.Helper()
-	f.await(func() error { return f.run(append(args, "--admin", f.findLeader(region).admin)...) })
+	f.await(func() error { return f.run(append(args, "--admin", f.findLeader(beijing).admin)...) })
 }

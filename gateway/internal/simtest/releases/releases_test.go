@@ -89,9 +89,9 @@ func TestContinuousBackupsOfReleasesRestore(t *testing.T) {
 		f.wantFacts()
 		f.start(shanghai)
 		f.start(fuzhou)
-		f.operate(beijing, "recovery", "begin", "--reason", "all nodes were lost")
-		f.operate(beijing, "recovery", "show", "--wait", "1m")
-		f.operate(beijing, "recovery", "finish")
+		f.operate("recovery", "begin", "--reason", "all nodes were lost")
+		f.operate("recovery", "show", "--wait", "1m")
+		f.operate("recovery", "finish")
 		f.wantBusinessToContinue()
 	})
 }
@@ -248,7 +248,7 @@ func (f *federation) wantBusinessToContinue() {
 	f.await(f.checkDelivery)
 	f.wantBalances()
 
-	f.operate(beijing, "clearing", "run")
+	f.operate("clearing", "run")
 	for _, region := range []string{beijing, shanghai, fuzhou} {
 		f.await(func() error {
 			if stopped := readAdmin[admin.Clearing](f, region, "clearing").DoNotPay; len(stopped) > 0 {
