@@ -8,8 +8,8 @@ import (
 	"gongji/gateway/internal/simtest/ledgertest"
 )
 
-// TestResumeAcrossAnUpgrade: the time for which a region of release 0.5.0 is stopped for its upgrade is not held against
-// a payer's home, as for any other time without a leader.
+// TestResumeAcrossAnUpgrade: the time for which a region of release 0.5.0 is stopped for its upgrade is not held
+// against a payer's home, as for any other time without a leader.
 func TestResumeAcrossAnUpgrade(t *testing.T) {
 	t.Parallel()
 	f := ledgertest.Family(ledgertest.AtFormat(t, ledger.FormatServed-1))
