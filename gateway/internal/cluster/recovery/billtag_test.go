@@ -91,11 +91,10 @@ func TestLostBillIsKnownByItsPaymentID(t *testing.T) {
 
 // TestBillTagIsUsedAfterAnUpgrade: the backup is from before the upgrade. The region is upgraded again
 // before its recovery, or release 0.6.0 has recovered it before that.
-func TestBillTagIsUsedAfterAnUpgrade(t *testing.T) {
+func TestBillTagIsUsedAfterAnUpgrade(t *testing.T) { //nolint:tparallel // withOlderRegion calls t.Parallel.
 	t.Parallel()
 	for _, isUpgradedFirst := range []bool{true, false} {
 		t.Run(strconv.FormatBool(isUpgradedFirst), func(t *testing.T) {
-			t.Parallel()
 			withOlderRegion(t, func(w *restoretest.LostRegion, _ *terminatingCore, upgrade func()) {
 				w.TakeBackup()
 				upgrade()
