@@ -4,6 +4,7 @@ package simtest_test
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -45,6 +46,9 @@ func (s *swarm) settleFailedRefund() error {
 			err = s.refundAsMaker(b, formatYuan(owed))
 		}
 		id := refund.ID(b.last.PaymentID, 1)
+		if err == nil {
+			err = s.awaitPayoutDay(b.at, id)
+		}
 		if err == nil {
 			err = s.settleDebt(b, id)
 		}
@@ -95,6 +99,35 @@ func (s *swarm) refundAsMaker(b *bill, amount string) error {
 	r := s.newRefundRequest(b, client.RefundRequest{RequestID: s.newID("refund"), Amount: amount, Reason: "simulated"})
 	r.once = b.platform
 	return s.sendPrepared(r)
+}
+
+// awaitPayoutDay waits for the alarm of a failed refund, and then until it may be paid out.
+func (s *swarm) awaitPayoutDay(r *region, id string) error {
+	err := s.eventually(func() error {
+		return r.askAnyAdmin(http.MethodGet, "/alarms/"+ledger.AlarmRefundFailed+"/"+id, "", nil)
+	})
+	if err != nil {
+		return err
+	}
+	return s.passInto(currentDay().AddDays(2).Start())
+}
+
+// confirmPayouts resolves the alarm that holds back refunds after a restore. No step pays out during a lost interval.
+func (s *swarm) confirmPayouts(r *region) error {
+	return s.eventually(func() error {
+		var alarms admin.Work
+		err := r.askAnyAdmin(http.MethodGet, "/alarms", "", &alarms)
+		if alarms.Stale {
+			return fmt.Errorf("R-30 %s has no leader that can list its alarms", r.code)
+		}
+		for _, a := range alarms.Items {
+			if a.State == ledger.AlarmPayoutsUnknown {
+				s.tell("%s has paid out nothing", r.code)
+				err = errors.Join(err, r.askAnyAdmin(http.MethodPost, "/alarms/"+a.State+"/"+a.ID+"/resolve", "", nil))
+			}
+		}
+		return err
+	})
 }
 
 // settleDebt runs `gateway clearing settle` as soon as the debt exists.

@@ -28,16 +28,14 @@ func TestHeldReversalKeepsTheRestOwed(t *testing.T) {
 			w.T.Fatalf("the reversal gets %+v", s)
 		}
 		recordPayout(w, failed.RefundID)
-		w.Put(beijing, &ledger.ResolveAlarm{
-			What: ledger.AlarmPossibleDuplicate, ID: failed.RefundID, Reason: "paid out", By: "li",
-		})
+		confirmPayouts(w, "paid out")
 		s := connectCashier(w).Reverse(w.T.Context(), bill)
 		w.WantSpent(beijing, 100_00, 0)
 		if !slices.Contains(w.OpenAlarms(), ledger.AlarmRefundFailed+" "+failed.PaymentID) {
 			w.T.Fatalf("60.00 is owed, but the alarms are %q, and the reversal gets %+v", w.OpenAlarms(), s)
 		}
 		recordPayout(w, failed.PaymentID)
-		w.WantAlarms()
+		wantDebtAlarms(w)
 		if s = connectCashier(w).Reverse(w.T.Context(), bill); !s.Final || s.RelativesPaid != "0.00" {
 			w.T.Errorf("all is repaid, but the reversal gets %+v", s)
 		}
@@ -55,9 +53,7 @@ func TestHeldReversalEndsAfterItsCheck(t *testing.T) {
 		if s := connectCashier(w).Settle(w.T.Context(), bill); s.Final {
 			w.T.Errorf("a late settle gets %+v", s)
 		}
-		w.Put(beijing, &ledger.ResolveAlarm{
-			What: ledger.AlarmPossibleDuplicate, ID: failed.RefundID, Reason: "not paid out", By: "li",
-		})
+		confirmPayouts(w, "not paid out")
 		if s := connectCashier(w).Reverse(w.T.Context(), bill); !s.Final {
 			w.T.Errorf("the reversal gets %+v", s)
 		}
@@ -74,16 +70,12 @@ func TestWriteOffDoesNotEndAHeldReversal(t *testing.T) {
 		if s := connectCashier(w).Reverse(w.T.Context(), bill); s.Final {
 			w.T.Fatalf("the reversal gets %+v", s)
 		}
-		w.Rec.AnswerWith(func(kind, _ string) error {
-			if kind == "refund" {
-				return &adapters.RefusedError{Reason: adapters.ReasonStatus}
-			}
-			return nil
-		})
+		rejectRefunds(w)
 		plan, err := w.Regions[beijing].Exchange.Clearer().PlanSettlement(
 			w.T.Context(), failed.RefundID, ledger.EndWrittenOff, "2000-17")
 		w.Must(err)
 		w.Put(beijing, plan)
+		confirmPayouts(w, "not paid out")
 		if s := connectCashier(w).Reverse(w.T.Context(), bill); s.RelativesPaid != "100.00" {
 			w.T.Errorf("100.00 is still owed, but the reversal gets %+v", s)
 		}
@@ -118,7 +110,7 @@ func TestPayoutLostWithTheEndOfItsRefund(t *testing.T) {
 		recordPayout(w, failed.RefundID)
 		w.RecoverFully()
 		regiontest.PassTime(2 * time.Minute)
-		w.WantAlarms(ledger.AlarmRefundFailed + " " + failed.RefundID)
+		wantDebtAlarms(w, "payouts_unknown 1", "refund_failed "+failed.RefundID, "refund_waits "+failed.RefundID)
 		answer(nil)
 		_, err = w.Refund(beijing, id, "part-again", 40_00)
 		w.WantCode(err, code.PossibleDuplicate)

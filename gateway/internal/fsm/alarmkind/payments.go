@@ -214,10 +214,10 @@ var refundKinds = []Kind{
 			"A refund failed, so the money was not returned to the payer's account.",
 			"退费失败，款项未退回共济人账户。"),
 		Action: say(
-			"Each attempt has its own alarm, so ask the platform what it still owes, and write off the rest with "+
-				"gateway clearing settle. Have the payer's region fix the cause, and the platform refund again. "+
-				"Before you pay in another way, record that with --as paid, which blocks refunds.",
-			"每次尝试各有一条告警，请向平台核实尚欠金额，其余用 gateway clearing settle 核销。"+
-				"请共济人参保地排除原因，再由平台重新退费。以其他方式付款之前，须先以 --as paid 登记，此后不再受理退费。"),
+			"Have the payer's region fix the cause, and the platform refund again. Write off the alarms of repeated "+
+				"attempts with gateway clearing settle. From the second day after the failure, you can pay in another "+
+				"way. First record that with --as paid, which blocks refunds.",
+			"请共济人参保地排除原因，再由平台重新退费。重复尝试产生的告警用 gateway clearing settle 核销。"+
+				"自失败后的第二日起（当日不计）可以其他方式付款，但须先以 --as paid 登记，此后不再受理退费。"),
 	},
 }

@@ -53,12 +53,24 @@ var recoveryKinds = []Kind{
 			"Requests are rejected because they resemble this recovered payment or refund.",
 			"有请求与这笔重建的支付或退费相似，已被拒绝。"),
 		Action: say(
-			"If this refund has failed, first ask the finance office, and record any payout again with gateway clearing "+
-				"settle. Ask the hospital whether it is the same bill or refund. If so, it uses the recovered one, and "+
-				"for a refund you resolve this alarm with the reason \"same\". If not, resolve it and ask for a new "+
-				"request ID.",
-			"如该退费已失败，请先向财务核实，已付款的用 gateway clearing settle 重新登记。向医院核实是否为同一笔业务。"+
+			"Ask the hospital whether it is the same bill or refund. If so, it uses the recovered one, and for a refund "+
+				"you resolve this alarm with the reason \"same\". If not, resolve it and ask for a new request ID.",
+			"向医院核实是否为同一笔业务。"+
 				"如是，请其采用重建的记录，退费还须以 same 为原因关闭告警；如否，请关闭告警，再由其使用新的请求号办理。"),
+	},
+	{
+		Name: "payouts_unknown", Money: true, Command: "gateway recovery show",
+		Label: say("payouts unknown", "另行付款不明"),
+		ID:    say("generation", "代次"),
+		Cause: say(
+			"The restore may have lost that a debt was paid out. So that nobody gets that money twice, refunds and "+
+				"reversals of older payments get possible_duplicate.",
+			"还原可能丢失了欠款已另行支付的记录。为避免重复退款，此前支付的退费和冲正都会得到 possible_duplicate。"),
+		Action: say(
+			"Ask the finance office for its payouts since the backup. Record each again with gateway clearing settle. "+
+				"If its alarm is lost too, have the payout reclaimed instead. Only then resolve this alarm.",
+			"请向财务核实备份之后的另行付款，逐笔用 gateway clearing settle 重新登记；其告警也已丢失的，改为追回该笔付款。"+
+				"之后才可关闭本告警。"),
 	},
 	{
 		Name: "bills_unknown", Money: true, Command: "gateway recovery show",

@@ -25,6 +25,7 @@ const (
 	AlarmUnattributed         = "hold_unattributed"     // ID: hold
 	AlarmRecoveryIncomplete   = "recovery_incomplete"   // ID: hold or payment
 	AlarmPossibleDuplicate    = "possible_duplicate"    // ID: payment or refund
+	AlarmPayoutsUnknown       = "payouts_unknown"       // ID: generation
 	AlarmBillsUnknown         = "bills_unknown"         // ID: generation
 	AlarmPaidTwice            = "paid_twice"            // ID: recovered payment
 	AlarmEvidenceRejected     = "evidence_rejected"     // ID: peer and generation

@@ -43,7 +43,7 @@ type Closing struct {
 // Reversal marks a payment whose request was reversed. The payment can then be neither confirmed nor completed.
 type Reversal struct {
 	RefundID string // RefundID is empty until the reversal has started its refund.
-	// IsSettled means that operators have ended the debt of a failed refund, so nobody waits for that money any more.
+	// IsSettled means that operators have written off what was left to return, so nobody waits for it any more.
 	IsSettled bool `record:"rare"`
 }
 

@@ -18,6 +18,7 @@ const recoveryAlarmsMax = 50
 var recoveryAlarms = []string{
 	ledger.AlarmUnattributed, ledger.AlarmRecoveryIncomplete, ledger.AlarmPossibleDuplicate, ledger.AlarmPaidTwice,
 	ledger.AlarmEvidenceRejected, ledger.AlarmHoldForgotten, ledger.AlarmDaysUnchecked, ledger.AlarmBillsUnknown,
+	ledger.AlarmPayoutsUnknown,
 }
 
 type sourceText struct {

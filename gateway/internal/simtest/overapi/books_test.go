@@ -36,8 +36,6 @@ const (
 // bookkeeper is a cashier whose regions' clock can jump.
 type bookkeeper struct {
 	*cashier
-
-	ahead *atomic.Int64
 }
 
 // RoundTrip lets a client call the visit region.
@@ -53,15 +51,14 @@ func (k *bookkeeper) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func withBookkeeper(t *testing.T, format int, act func(k *bookkeeper)) {
 	t.Helper()
-	k := &bookkeeper{ahead: new(atomic.Int64)}
+	k, ahead := new(bookkeeper), new(atomic.Int64)
 	core := &refusingCore{SimCore: adaptertest.NewCore(0, time.Now, adaptertest.Faults{})}
 	config := regiontest.Config{
-		Cores: map[federation.Region]adapters.Core{beijing: core}, Format: format,
-		Clock: func() time.Time { return time.Now().Add(time.Duration(k.ahead.Load())) },
+		Cores: map[federation.Region]adapters.Core{beijing: core}, Format: format, Clock: clockAhead(ahead),
 	}
 	withFederation(t, config, func(w *world) {
 		k.cashier = &cashier{
-			world: w, at: shanghai, core: core,
+			world: w, at: shanghai, core: core, ahead: ahead,
 			son: regiontest.NewEmployee("110000", "Son", 1, 0), mother: regiontest.NewResident("350100", "Mother", 2),
 		}
 		core.AddPerson(regiontest.CorePersonOf(k.son), adapters.Account{

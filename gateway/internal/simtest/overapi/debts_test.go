@@ -60,6 +60,7 @@ func TestOwedMoneyNeedsTwoOperators(t *testing.T) {
 				c.put(&ledger.RaiseAlarm{What: what, ID: id})
 			}
 			c.wantDebts(amount)
+			c.passDays(2)
 			end := ledger.EndPaid
 			if what == ledger.AlarmPremiumTwice {
 				end = ledger.EndWrittenOff

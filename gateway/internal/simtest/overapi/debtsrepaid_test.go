@@ -25,6 +25,7 @@ func (c *cashier) failReversal() (object, string) {
 // settleDebt records that the payer has received the money of an alarm in another way.
 func (c *cashier) settleDebt(id string) {
 	c.t.Helper()
+	c.passDays(2)
 	plan, err := c.Regions[c.at].Exchange.Clearer().PlanSettlement(c.t.Context(), id, ledger.EndPaid, "2000-17")
 	if err != nil {
 		c.t.Fatal(err)

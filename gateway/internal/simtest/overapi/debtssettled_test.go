@@ -12,8 +12,20 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// trySettling reports whether two operators can end a debt in the given way.
+// trySettling reports whether two operators can end a debt in the given way, once it is old enough for a payout.
 func (c *cashier) trySettling(id, end string) bool {
+	c.t.Helper()
+	c.passDays(2)
+	return c.trySettlingNow(id, end)
+}
+
+func (c *cashier) passDays(days time.Duration) {
+	passTime(time.Second)
+	c.ahead.Add(int64(days * 24 * time.Hour))
+	passTime(5 * time.Second)
+}
+
+func (c *cashier) trySettlingNow(id, end string) bool {
 	c.t.Helper()
 	plan, err := c.Regions[c.at].Exchange.Clearer().PlanSettlement(c.t.Context(), id, end, "2000-17")
 	if err != nil {
@@ -220,7 +232,6 @@ func TestBooksMayLackARepaidBill(t *testing.T) {
 	withBookkeeper(t, 0, func(k *bookkeeper) {
 		_, id := k.failReversal()
 		k.settleDebt(refund.ID(id, 1))
-		k.jumpTo(9 * time.Hour)
 		k.wantFindings(bookRows(bookDay, "cash,80,80,0"))
 	})
 }

@@ -107,3 +107,89 @@ func TestPartlyRepaidReversalStillCounts(t *testing.T) {
 		k.wantFindings(bookRows(bookDay, "part,0,0,0"))
 	})
 }
+
+// TestPartThatFailsTwiceIsPaidOutOnce: only the platform knows that both attempts are for the same money.
+// Whichever alarm operators write off, the other one stands for the whole refund.
+func TestPartThatFailsTwiceIsPaidOutOnce(t *testing.T) {
+	t.Parallel()
+	for kept := 1; kept <= 2; kept++ {
+		withCashier(t, func(c *cashier) {
+			id := c.want("settle?wait=5", c.newBill(), paidInFull).Payment.PaymentID
+			c.failRefund(id, "150.00")
+			c.failRefund(id, "150.00")
+			if c.trySettling(refund.ID(id, 1), ledger.EndPaid) || c.trySettling(refund.ID(id, 2), ledger.EndPaid) {
+				c.t.Fatal("a payout is accepted while two alarms may stand for its money")
+			}
+			c.trySettling(refund.ID(id, 3-kept), ledger.EndWrittenOff)
+			c.wantDebts("150.00")
+			c.settleDebt(refund.ID(id, kept))
+			c.wantDebts()
+		})
+	}
+}
+
+// TestTwoFailedPartsArePaidOutAsOne: operators follow the rejection, and the payer gets both parts.
+func TestTwoFailedPartsArePaidOutAsOne(t *testing.T) {
+	t.Parallel()
+	withCashier(t, func(c *cashier) {
+		id := c.want("settle?wait=5", c.newBill(), paidInFull).Payment.PaymentID
+		c.failRefund(id, "100.00")
+		c.failRefund(id, "80.00")
+		c.failRefund(id, "180.00")
+		c.trySettling(refund.ID(id, 1), ledger.EndWrittenOff)
+		c.trySettling(refund.ID(id, 2), ledger.EndWrittenOff)
+		c.wantDebts("180.00")
+		c.settleDebt(refund.ID(id, 3))
+		c.wantDebts()
+	})
+}
+
+// TestRefundRepeatedInPartsIsNotPaidOutToo: a refund of 50.00 fails twice, and then succeeds in two parts.
+func TestRefundRepeatedInPartsIsNotPaidOutToo(t *testing.T) {
+	t.Parallel()
+	withCashier(t, func(c *cashier) {
+		id := c.want("settle?wait=5", c.newBill(), paidInFull).Payment.PaymentID
+		c.failRefund(id, "50.00")
+		c.failRefund(id, "50.00")
+		c.wantRefund(id, "20.00", "done")
+		c.wantRefund(id, "30.00", "done")
+		if c.trySettling(refund.ID(id, 2), ledger.EndPaid) {
+			c.t.Error("the payer gets 100.00 for a refund of 50.00")
+		}
+	})
+}
+
+// TestPayoutWaitsForTheSecondDay: otherwise a short lost interval could hide both a debt and its payout.
+func TestPayoutWaitsForTheSecondDay(t *testing.T) {
+	t.Parallel()
+	withCashier(t, func(c *cashier) {
+		_, id := c.failReversal()
+		for day := range 3 {
+			if isPaid := c.trySettlingNow(refund.ID(id, 1), ledger.EndPaid); isPaid != (day == 2) {
+				c.t.Fatalf("%d days after the failure, the payout is accepted: %v", day, isPaid)
+			}
+			c.passDays(1)
+		}
+	})
+}
+
+// TestReversalEndsWithItsLastAlarm: writing off an older attempt leaves the reversal's debt whole.
+func TestReversalEndsWithItsLastAlarm(t *testing.T) {
+	t.Parallel()
+	withCashier(t, func(c *cashier) {
+		bill := c.newBill()
+		id := c.want("settle?wait=5", bill, paidInFull).Payment.PaymentID
+		c.failRefund(id, "50.00")
+		c.core.refusesRefunds.Store(true)
+		c.want("reverse", bill, "refund_failed 200.00 0.00")
+		c.trySettling(refund.ID(id, 1), ledger.EndWrittenOff)
+		c.wantDebts("200.00")
+		if r := c.send("settle", c.again(bill)); r.Final {
+			c.t.Errorf("200.00 is still owed, but the bill is %s", r.Result)
+		}
+		c.trySettling(refund.ID(id, 2), ledger.EndWrittenOff)
+		if r := c.send("settle", c.again(bill)); !r.Final {
+			c.t.Errorf("no work is open, but the bill is %s (%s)", r.Result, r.Reason)
+		}
+	})
+}

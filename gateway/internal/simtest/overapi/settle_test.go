@@ -60,18 +60,24 @@ type cashier struct {
 
 	at          federation.Region
 	core        *refusingCore
+	ahead       *atomic.Int64 // how far the regions' clocks have jumped
 	son, mother regiontest.Person
 }
 
 const sonsBalance = 9000_00
 
+func clockAhead(by *atomic.Int64) func() time.Time {
+	return func() time.Time { return time.Now().Add(time.Duration(by.Load())) }
+}
+
 func withCashier(t *testing.T, act func(c *cashier)) {
 	t.Helper()
 	core := &refusingCore{SimCore: adaptertest.NewCore(0, time.Now, adaptertest.Faults{})}
-	config := regiontest.Config{Cores: map[federation.Region]adapters.Core{beijing: core}}
+	ahead := new(atomic.Int64)
+	config := regiontest.Config{Cores: map[federation.Region]adapters.Core{beijing: core}, Clock: clockAhead(ahead)}
 	withFederation(t, config, func(w *world) {
 		c := &cashier{
-			world: w, at: shanghai, core: core,
+			world: w, at: shanghai, core: core, ahead: ahead,
 			son:    regiontest.NewEmployee("110000", "Son", 1, 0),
 			mother: regiontest.NewResident("350100", "Mother", 2),
 		}

@@ -51,10 +51,13 @@ func withTaxOffice(t *testing.T, act func(c *cashier, home *homeCore)) {
 	t.Helper()
 	core := &refusingCore{SimCore: adaptertest.NewCore(0, time.Now, adaptertest.Faults{})}
 	home := &homeCore{SimCore: adaptertest.NewCore(0, time.Now, adaptertest.Faults{})}
-	config := regiontest.Config{Cores: map[federation.Region]adapters.Core{beijing: core, fuzhou: home}}
+	ahead := new(atomic.Int64)
+	config := regiontest.Config{
+		Cores: map[federation.Region]adapters.Core{beijing: core, fuzhou: home}, Clock: clockAhead(ahead),
+	}
 	withFederation(t, config, func(w *world) {
 		c := &cashier{
-			world: w, at: shanghai, core: core,
+			world: w, at: shanghai, core: core, ahead: ahead,
 			son:    regiontest.NewEmployee("110000", "Son", 1, 0),
 			mother: regiontest.NewResident("350100", "Mother", 2),
 		}

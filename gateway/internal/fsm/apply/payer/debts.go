@@ -102,19 +102,28 @@ func listRefundAlarms(x *journal.Tx, p *ledger.PaymentRecord) []*ledger.AlarmRec
 
 func isClosed(a *ledger.AlarmRecord) bool { return a == nil || !a.IsOpen() }
 
-// updateRefundAlarms stores the result of listOwed.
+// updateRefundAlarms stores the result of listOwed, and what follows from it for a reversal that has failed. That
+// reversal has an alarm even if its refund could not begin, and it is settled when the last alarm has ended.
 func updateRefundAlarms(x *journal.Tx, p *ledger.PaymentRecord) {
+	hasFailed := p.Reversal != nil && p.ReversalStep() == payment.ReversalFailed
+	if hasFailed && p.Reversal.RefundID == "" && x.FindAlarm(ledger.AlarmRefundFailed, p.ID) == nil {
+		x.RaiseMoneyAlarm(ledger.AlarmRefundFailed, p.ID, "", p.Unreturned())
+	}
 	owed := listOwed(x, p)
 	for _, a := range listRefundAlarms(x, p) {
-		lowerDebt(x, a, owed[a.ID])
+		storeDebt(x, a, owed[a.ID])
+	}
+	if hasFailed && len(listRefundAlarms(x, p)) == 0 {
+		p.Reversal.IsSettled = true
+		x.Payments.Put(p.ID, p)
 	}
 }
 
-// lowerDebt stores what an alarm still stands for, and resolves it if that is nothing.
-func lowerDebt(x *journal.Tx, a *ledger.AlarmRecord, owed money.Amount) {
+// storeDebt stores what an alarm stands for, and resolves it if that is nothing.
+func storeDebt(x *journal.Tx, a *ledger.AlarmRecord, owed money.Amount) {
 	if owed == 0 {
 		markResolved(x, x.Now, a, ledger.ByGateway, "the money has been returned, or another alarm stands for it")
-	} else if owed < a.Amount {
+	} else if owed != a.Amount {
 		a.Amount = owed
 		x.Store(state.KeyAlarm, ledger.AlarmKey(a.What, a.ID), a)
 	}
@@ -127,108 +136,6 @@ func RaiseRefundFailed(x *journal.Tx, p *ledger.PaymentRecord, id string, amount
 	if !x.ReplaysBefore(ledger.FormatResults) {
 		updateRefundAlarms(x, p)
 	}
-}
-
-// SettleDebt records that the money of one of ledger.DebtAlarms was paid in another way, or written off.
-func SettleDebt(x *journal.Tx, c *ledger.SettleIrregular) state.Outcome {
-	p := x.Payments.Get(paymentOf(c.Item.ID))
-	if p != nil && p.HasOpenRefund() {
-		return journal.RefuseState(
-			"A refund of this payment is in progress, and may return the same money. Pay nothing until it has ended.",
-			"该笔支付有退费正在办理，可能退还同一笔款项。退费结束之前请勿付款。")
-	}
-	if out, isRefused := checkPayout(x, p, &c.Item); isRefused && c.End == ledger.EndPaid {
-		return out
-	}
-	markResolved(x, x.Now, x.FindAlarm(c.Item.Kind, c.Item.ID), c.Operator, c.End+": "+c.Reference)
-	// A premium's debt may be owed to the fund, or may have ended with the refund of another payment.
-	if p != nil && (c.Item.Kind == ledger.AlarmRefundFailed || c.Item.Kind == ledger.AlarmPaidTwice) {
-		if c.End == ledger.EndPaid {
-			p.Repaid += min(c.Item.Amount, p.Unreturned())
-		}
-		updateRefundAlarms(x, p)
-		settleReversal(x, p, c.End == ledger.EndPaid)
-		x.Payments.Put(p.ID, p)
-		if c.End == ledger.EndPaid && c.Item.Kind == ledger.AlarmRefundFailed { // The payout replaces that refund.
-			repayExcess(x, p, c.Item.Amount)
-		}
-	}
-	return state.Accept(c.Item.ID)
-}
-
-// settleReversal ends the wait for a reversal's money, unless its refund is still due, or a payout leaves a rest.
-func settleReversal(x *journal.Tx, p *ledger.PaymentRecord, isPayout bool) {
-	if p.Reversal == nil || p.ReversalStep() == payment.ReversalRefunds {
-		return
-	}
-	if isPayout && p.Reversal.RefundID == "" && p.Unreturned() > 0 {
-		RaiseRefundFailed(x, p, p.ID, p.Unreturned()) // The reversal's refund has waited, and can no longer begin.
-	}
-	if !isPayout || len(listRefundAlarms(x, p)) == 0 {
-		p.Reversal.IsSettled = true
-	}
-}
-
-// checkPayout reports true, with the rejection, if paying a debt in another way could return its money twice.
-func checkPayout(x *journal.Tx, p *ledger.PaymentRecord, debt *ledger.Irregular) (state.Outcome, bool) {
-	switch {
-	case debt.Kind == ledger.AlarmPremiumTwice: // The payment may be in another region, which would still refund it.
-		return journal.RefuseState(
-			"Only the tax office's refund may return a premium, so pay nothing. If it has refunded the other payment, "+
-				"use --as written_off.",
-			"保费只能由税务部门退费退回，请勿付款。如其已退回另一笔支付，请使用 --as written_off。"), true
-	case p == nil:
-	case debt.Kind == ledger.AlarmRefundFailed:
-		return journal.RefuseState(
-			"A later refund may have returned this money, so pay nothing. Have the platform refund what it still owes. "+
-				"If that is nothing, use --as written_off.",
-			"之后的退费可能已退还该款项，请勿付款。请由平台退还尚欠的金额；如已无欠款，请使用 --as written_off。"), mayBeRepeated(x, p, debt.ID)
-	case len(listRefundAlarms(x, p)) > 0:
-		id := listRefundAlarms(x, p)[0].ID
-		return journal.RefuseState("A failed refund may stand for the same money. Settle "+id+" first.",
-			"一笔失败的退费可能对应同一笔款项，请先了结 "+id+"。"), true
-	}
-	return state.Outcome{}, false
-}
-
-// mayBeRepeated reports whether a later refund has returned as much as a failed one, and only the platform knows
-// whether more is owed. After a reversal, all that is left is owed. After a payout, the platform cannot refund.
-func mayBeRepeated(x *journal.Tx, p *ledger.PaymentRecord, refundID string) bool {
-	failed := x.Refunds.Get(refundID)
-	if failed == nil || p.Reversal != nil || p.Repaid > 0 {
-		return false
-	}
-	_, number, _ := refund.OfID(refundID)
-	for n := number; n < p.Refunds; n++ {
-		if r := x.Refunds.Get(refund.ID(p.ID, n+1)); r != nil && isAfter(r, failed) &&
-			r.ReturnedAmount() >= failed.FailedSum() {
-			return true
-		}
-	}
-	return false
-}
-
-// BlockRestoredDebts reports whether a new refund must wait, because a restore may have lost the payout of a failed
-// one. It raises possible_duplicate for each of those, which an operator resolves after asking the finance office.
-func BlockRestoredDebts(x *journal.Tx, p *ledger.PaymentRecord) bool {
-	if x.ReplaysBefore(ledger.FormatResults) || !p.Created.Before(x.History.Began) {
-		return false
-	}
-	isBlocked := false
-	for _, debt := range listRefundAlarms(x, p) {
-		a := x.FindAlarm(ledger.AlarmPossibleDuplicate, debt.ID)
-		isChecked := a != nil && a.Resolved.After(x.History.Began) && a.By != ledger.ByGateway
-		r := x.Refunds.Get(debt.ID) // A refund from before the restore may have failed in the lost interval too.
-		if isChecked || debt.Raised.After(x.History.Began) && (r == nil || r.Created.After(x.History.Began)) {
-			continue
-		}
-		isBlocked = true
-		if isClosed(a) {
-			x.Remove(state.KeyAlarm, ledger.AlarmKey(ledger.AlarmPossibleDuplicate, debt.ID)) // so that it opens again
-			x.RaiseMoneyAlarm(ledger.AlarmPossibleDuplicate, debt.ID, "", debt.Amount)
-		}
-	}
-	return isBlocked
 }
 
 const reasonRefunded = "the money has been refunded"
@@ -269,9 +176,9 @@ func repayExcess(x *journal.Tx, p *ledger.PaymentRecord, amount money.Amount) {
 		repaid := min(a.Amount, amount-spent[a.What])
 		spent[a.What] += repaid
 		if a.ID == p.ID && p.UsedAmount() <= p.Repaid {
-			lowerDebt(x, a, 0)
+			storeDebt(x, a, 0)
 		} else if repaid > 0 {
-			lowerDebt(x, a, a.Amount-repaid)
+			storeDebt(x, a, a.Amount-repaid)
 		}
 	}
 }

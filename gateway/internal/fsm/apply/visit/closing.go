@@ -105,7 +105,7 @@ func continueReversal(x *journal.Tx, now time.Time, p *ledger.PaymentRecord) sta
 	case payment.ReversalRefunds:
 		return refundReversed(x, now, p)
 	case payment.ReversalFailed:
-		if p.Reversal.RefundID == "" { // No refund can begin. A failed refund has its own alarm.
+		if p.Reversal.RefundID == "" && !p.Reversal.IsSettled { // No refund can begin. A failed one has its own alarm.
 			payer.RaiseRefundFailed(x, p, p.ID, p.Unreturned())
 		}
 	case payment.ReversalWaits, payment.ReversalDone:
@@ -121,7 +121,7 @@ func refundReversed(x *journal.Tx, now time.Time, p *ledger.PaymentRecord) state
 	if mayLackRefunds(x, p) {
 		return state.Refuse(code.RegionRecovering)
 	}
-	if payer.BlockRestoredDebts(x, p) {
+	if payer.MayLackPayout(x, p) {
 		return state.Refuse(code.PossibleDuplicate)
 	}
 	c := &ledger.CreateRefund{Request: p.Request, PaymentID: p.ID, Amount: p.KeptSum(), Reason: reversalReason}

@@ -367,8 +367,11 @@ func finishReturnedPremium(x *journal.Tx, now time.Time, rec *ledger.PremiumReco
 		if p.Refunds == 0 {
 			r := ledger.PremiumRequest(rec)
 			r.ID += "-back"
-			CreateRefund(x, now, &ledger.CreateRefund{Request: r, PaymentID: p.ID, Amount: left, Reason: "premium refused"})
-			return
+			c := &ledger.CreateRefund{Request: r, PaymentID: p.ID, Amount: left, Reason: "premium refused"}
+			if CreateRefund(x, now, c).Code != code.PossibleDuplicate || x.ReplaysBefore(ledger.FormatResults) {
+				return
+			}
+			payer.RaiseRefundFailed(x, p, p.ID, left) // No platform would retry it.
 		}
 		if p.HasOpenRefund() {
 			return

@@ -35,7 +35,7 @@ func CreateRefund(x *journal.Tx, now time.Time, c *ledger.CreateRefund) state.Ou
 	if out, done = checkRefundRetry(x, c, p); done {
 		return out
 	}
-	if payer.BlockRestoredDebts(x, p) {
+	if payer.MayLackPayout(x, p) {
 		return state.Refuse(code.PossibleDuplicate)
 	}
 	r, rejection := newRefund(x, c, p)
@@ -195,11 +195,11 @@ func StoreRefundAnswer(
 		ActOnPayment(x, p, nil)
 	}
 	ActOnRefund(x, r, nil)
-	if ended != nil {
-		payer.RepayDebts(x, p, ended)
-	}
 	if before == refund.Requested && r.State() == refund.Failed {
 		payer.RaiseRefundFailed(x, p, r.ID, r.FailedSum())
+	}
+	if ended != nil {
+		payer.RepayDebts(x, p, ended)
 	}
 }
 

@@ -22,6 +22,7 @@ export const alarmLabels = {
   hold_unattributed: { zh: "共济人不明", en: "hold unattributed" },
   recovery_incomplete: { zh: "重建不完整", en: "recovery incomplete" },
   possible_duplicate: { zh: "疑似重复", en: "possible duplicate" },
+  payouts_unknown: { zh: "另行付款不明", en: "payouts unknown" },
   bills_unknown: { zh: "账单不明", en: "bills unknown" },
   paid_twice: { zh: "重复支付", en: "paid twice" },
   evidence_rejected: { zh: "证据无效", en: "evidence rejected" },
