@@ -67,9 +67,10 @@ var recoveryKinds = []Kind{
 				"reversals of older payments get possible_duplicate.",
 			"还原可能丢失了欠款已另行支付的记录。为避免重复退款，此前支付的退费和冲正都会得到 possible_duplicate。"),
 		Action: say(
-			"Ask the finance office for its payouts since the backup. Record each again with gateway clearing settle. "+
-				"If its alarm is lost too, have the payout reclaimed instead. Only then resolve this alarm.",
-			"请向财务核实备份之后的另行付款，逐笔用 gateway clearing settle 重新登记；其告警也已丢失的，改为追回该笔付款。"+
+			"Ask the finance office for its payouts since the backup. After the recovery, record each again with "+
+				"gateway clearing settle. If its alarm is lost too, have the payout reclaimed instead. "+
+				"Only then resolve this alarm.",
+			"请向财务核实备份之后的另行付款，恢复结束后逐笔用 gateway clearing settle 重新登记；其告警也已丢失的，改为追回该笔付款。"+
 				"之后才可关闭本告警。"),
 	},
 	{

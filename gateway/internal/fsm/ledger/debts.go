@@ -13,6 +13,9 @@ import (
 // DebtAlarms are the kinds of alarms that are the only record of their debt. Other debts have an irregular item.
 var DebtAlarms = []string{AlarmRefundFailed, AlarmPremiumOwed, AlarmPaidTwice, AlarmPremiumTwice}
 
+// PaymentOfDebt returns the payment that the ID of a debt names, directly or through a refund.
+func PaymentOfDebt(id string) string { return cmp.Or(PaymentOfRefund(id), id) }
+
 // OpenDebt returns an open alarm of DebtAlarms as an item that two operators can settle, or nil. The item is never
 // stored, because it concerns no peer and no clearing.
 func (v View) OpenDebt(id string, self federation.Region) (*Irregular, error) {

@@ -129,7 +129,7 @@ func (p *PaymentRecord) PremiumAmount(format int) money.Amount {
 	if replaysBefore(format, FormatBills) {
 		return p.UsedAmount()
 	}
-	return p.UsedAmount() + p.ShortfallOfBill()
+	return p.UsedAmount().Less(p.Repaid) + p.ShortfallOfBill()
 }
 
 // MayBeCompletion reports whether a held payment can be a later attempt of an emergency payment. A recovery

@@ -40,7 +40,7 @@ func (j Judge) ExplainAlarm(v ledger.View, a *ledger.AlarmRecord) (admin.Alarm, 
 		}
 		return out, err
 	}
-	if out.Next != nil && slices.Contains(ledger.DebtAlarms, a.What) && a.What != ledger.AlarmPremiumTwice {
+	if out.Next != nil && (a.What == ledger.AlarmRefundFailed || a.What == ledger.AlarmPremiumOwed) {
 		out.Next.Settle = formatSettle(&ledger.Irregular{ID: a.ID})
 	}
 	if out.Next == nil || !slices.Contains(claimAlarms, a.What) {

@@ -62,7 +62,7 @@ func TestOwedMoneyNeedsTwoOperators(t *testing.T) {
 			c.wantDebts(amount)
 			c.passDays(2)
 			end := ledger.EndPaid
-			if what == ledger.AlarmPremiumTwice {
+			if what != ledger.AlarmRefundFailed { // A payout only replaces a failed refund.
 				end = ledger.EndWrittenOff
 			}
 			plan, err := c.Regions[c.at].Exchange.Clearer().PlanSettlement(c.t.Context(), id, end, "2000-17")

@@ -68,13 +68,19 @@ func TestDebtIsNotSettledDuringItsRefund(t *testing.T) {
 	})
 }
 
-// TestSettledExcessIsNotRefundedToo: operators have repaid a bill's second payment through the bank.
+// TestSettledExcessIsNotRefundedToo: operators repay a bill's second payment through the bank, which they
+// may do only after its refund has failed.
 func TestSettledExcessIsNotRefundedToo(t *testing.T) {
 	t.Parallel()
 	withCashier(t, func(c *cashier) {
 		id := c.want("settle?wait=5", c.newBill(), paidInFull).Payment.PaymentID
 		c.put(&ledger.RaiseAlarm{What: ledger.AlarmPaidTwice, ID: id, Amount: 200_00})
-		c.settleDebt(id)
+		if c.trySettling(id, ledger.EndPaid) {
+			t.Error("the excess is paid out before any refund")
+		}
+		c.failRefund(id, "200.00")
+		c.settleDebt(refund.ID(id, 1))
+		c.wantDebts()
 		c.tryRefund(id, "200.00")
 		c.wantSpent(200_00)
 	})

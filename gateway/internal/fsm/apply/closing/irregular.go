@@ -12,6 +12,7 @@ import (
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/apply/payer"
+	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -32,7 +33,7 @@ func SettleIrregular(x *journal.Tx, now time.Time, c *ledger.SettleIrregular) st
 		}
 	}
 	if isDebt {
-		return payer.SettleDebt(x, c)
+		return visit.SettleDebt(x, c)
 	}
 	if i.Kind == ledger.IrregularSuspense {
 		return payer.SettleSuspense(x, now, i, c)

@@ -81,6 +81,9 @@ func prepareFormats(x *journal.Tx, from, to int) {
 	if reaches(ledger.FormatBills) && len(x.ListKeys([]byte{state.KeyGrant}, 1)) > 0 {
 		payer.ChangeCoreLoss(x, func(loss *ledger.CoreLoss) { loss.Changed = x.Now })
 	}
+	if reaches(ledger.FormatResults) {
+		payer.ReportLostPayouts(x)
+	}
 }
 
 // convertResult converts what a request has made or changed. A second time it changes nothing.

@@ -3,8 +3,8 @@ package payer
 // This file keeps an alarm about owed money open until a refund or two operators have ended the debt.
 
 import (
-	"cmp"
 	"slices"
+	"strings"
 
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
@@ -36,7 +36,7 @@ func findDebt(x *journal.Tx, a *ledger.AlarmRecord) string {
 
 // isOwed reports whether the money of one of ledger.DebtAlarms has yet to be returned.
 func isOwed(x *journal.Tx, a *ledger.AlarmRecord) bool {
-	p := x.Payments.Get(paymentOf(a.ID))
+	p := x.Payments.Get(ledger.PaymentOfDebt(a.ID))
 	switch {
 	case p == nil: // A premium's home has the alarm, but not the payment.
 		return ledger.RegionOfID(a.ID) != x.Self
@@ -77,53 +77,70 @@ func isAfter(r, failed *ledger.RefundRecord) bool {
 	return !r.Created.Before(ledger.LastChange(failed.StateChanges, failed.Created))
 }
 
-// listOwed returns what each open alarm about a payment's failed refunds stands for. It follows from the refunds alone,
-// and all of it together is at most what the payers have not got back. The payment's own ID stands for a reversal
-// whose refund could not begin.
-func listOwed(x *journal.Tx, p *ledger.PaymentRecord) map[string]money.Amount {
-	unpaid, rest := listUnpaidRefunds(x, p), p.Unreturned()
-	unpaid[p.ID] = rest
-	owed := map[string]money.Amount{}
-	for _, a := range listRefundAlarms(x, p) {
-		owed[a.ID] = min(unpaid[a.ID], rest)
-		rest -= owed[a.ID]
-	}
-	return owed
-}
-
-// listRefundAlarms returns the open alarms about a payment's failed refunds, oldest first.
+// listRefundAlarms returns the alarms about a payment's failed refunds that no operator has ended, oldest first. The
+// payment's own ID stands for a refund that could not begin.
 func listRefundAlarms(x *journal.Tx, p *ledger.PaymentRecord) []*ledger.AlarmRecord {
 	var alarms []*ledger.AlarmRecord
 	for n := range p.Refunds {
 		alarms = append(alarms, x.FindAlarm(ledger.AlarmRefundFailed, refund.ID(p.ID, n+1)))
 	}
-	return slices.DeleteFunc(append(alarms, x.FindAlarm(ledger.AlarmRefundFailed, p.ID)), isClosed)
+	alarms = append(alarms, x.FindAlarm(ledger.AlarmRefundFailed, p.ID))
+	return slices.DeleteFunc(alarms, func(a *ledger.AlarmRecord) bool { return a == nil || isEndedByOperator(a) })
 }
 
-func isClosed(a *ledger.AlarmRecord) bool { return a == nil || !a.IsOpen() }
+func isEndedByOperator(a *ledger.AlarmRecord) bool { return !a.IsOpen() && a.By != ledger.ByGateway }
 
-// updateRefundAlarms stores the result of listOwed, and what follows from it for a reversal that has failed. That
-// reversal has an alarm even if its refund could not begin, and it is settled when the last alarm has ended.
-func updateRefundAlarms(x *journal.Tx, p *ledger.PaymentRecord) {
+// listOwed returns what each of listRefundAlarms stands for, unless that is nothing. It follows from the refunds alone,
+// and all of it together is at most what the payers have not got back.
+func listOwed(x *journal.Tx, p *ledger.PaymentRecord) map[string]money.Amount {
+	unpaid, rest := listUnpaidRefunds(x, p), p.Unreturned()
+	unpaid[p.ID] = rest
+	owed := map[string]money.Amount{}
+	for _, a := range listRefundAlarms(x, p) {
+		if amount := min(unpaid[a.ID], rest); amount > 0 {
+			owed[a.ID] = amount
+			rest -= amount
+		}
+	}
+	return owed
+}
+
+// UpdateRefundAlarms makes a payment's alarms agree with listOwed. A reversal that has failed gets an alarm, and is
+// settled when nothing is owed any more.
+func UpdateRefundAlarms(x *journal.Tx, p *ledger.PaymentRecord) {
 	hasFailed := p.Reversal != nil && p.ReversalStep() == payment.ReversalFailed
-	if hasFailed && p.Reversal.RefundID == "" && x.FindAlarm(ledger.AlarmRefundFailed, p.ID) == nil {
+	if hasFailed && !hasAlarm(x, p.ID) && !hasAlarm(x, p.Reversal.RefundID) {
+		x.Remove(state.KeyAlarm, ledger.AlarmKey(ledger.AlarmRefundFailed, p.ID)) // so that it opens with any amount
 		x.RaiseMoneyAlarm(ledger.AlarmRefundFailed, p.ID, "", p.Unreturned())
 	}
 	owed := listOwed(x, p)
 	for _, a := range listRefundAlarms(x, p) {
 		storeDebt(x, a, owed[a.ID])
 	}
-	if hasFailed && len(listRefundAlarms(x, p)) == 0 {
+	if hasFailed && len(owed) == 0 && !p.Reversal.IsSettled {
 		p.Reversal.IsSettled = true
 		x.Payments.Put(p.ID, p)
 	}
 }
 
-// storeDebt stores what an alarm stands for, and resolves it if that is nothing.
+// hasAlarm reports whether a failed refund is listed or settled. Before format 17, one operator could dismiss it.
+func hasAlarm(x *journal.Tx, id string) bool {
+	a := x.FindAlarm(ledger.AlarmRefundFailed, id)
+	if a == nil {
+		return false
+	}
+	end, _, _ := strings.Cut(a.Reason, ":")
+	return !isEndedByOperator(a) || end == ledger.EndPaid || end == ledger.EndWrittenOff
+}
+
+// storeDebt stores what an alarm stands for. It is open while that is more than nothing.
 func storeDebt(x *journal.Tx, a *ledger.AlarmRecord, owed money.Amount) {
-	if owed == 0 {
-		markResolved(x, x.Now, a, ledger.ByGateway, "the money has been returned, or another alarm stands for it")
-	} else if owed != a.Amount {
+	switch {
+	case owed == 0:
+		closeAlarm(x, a.What, a.ID, "the money has been returned, or another alarm stands for it")
+	case !a.IsOpen():
+		x.OpenAlarm(&ledger.AlarmRecord{What: a.What, ID: a.ID, Amount: owed})
+	case owed != a.Amount:
 		a.Amount = owed
 		x.Store(state.KeyAlarm, ledger.AlarmKey(a.What, a.ID), a)
 	}
@@ -134,7 +151,7 @@ func storeDebt(x *journal.Tx, a *ledger.AlarmRecord, owed money.Amount) {
 func RaiseRefundFailed(x *journal.Tx, p *ledger.PaymentRecord, id string, amount money.Amount) {
 	x.RaiseMoneyAlarm(ledger.AlarmRefundFailed, id, "", amount)
 	if !x.ReplaysBefore(ledger.FormatResults) {
-		updateRefundAlarms(x, p)
+		UpdateRefundAlarms(x, p)
 	}
 }
 
@@ -165,7 +182,7 @@ func RepayDebts(x *journal.Tx, p *ledger.PaymentRecord, leg *refund.Leg) {
 		return
 	}
 	CloseRefundedCapture(x, leg.HoldID)
-	updateRefundAlarms(x, p)
+	UpdateRefundAlarms(x, p)
 	repayExcess(x, p, leg.Amount)
 }
 
@@ -196,8 +213,5 @@ func listExcessAlarms(x *journal.Tx, p *ledger.PaymentRecord) []*ledger.AlarmRec
 		}
 		return true
 	}))
-	return slices.DeleteFunc(debts, isClosed)
+	return slices.DeleteFunc(debts, func(a *ledger.AlarmRecord) bool { return a == nil || !a.IsOpen() })
 }
-
-// paymentOf returns the payment that the ID of a debt names, directly or through a refund.
-func paymentOf(id string) string { return cmp.Or(ledger.PaymentOfRefund(id), id) }

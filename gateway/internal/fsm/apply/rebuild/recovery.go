@@ -63,7 +63,9 @@ func BeginRecovery(x *journal.Tx, now time.Time, c *ledger.BeginRecovery) state.
 	if len(peers) > 0 {
 		reportLostDays(x, now)
 	}
-	payer.ReportLostPayouts(x)
+	if !x.ReplaysBefore(ledger.FormatResults) { // Otherwise the upgrade does this.
+		payer.ReportLostPayouts(x)
+	}
 	for _, platform := range x.ListPlatforms() {
 		x.NotifyPlatform(platform, ledger.PlatformNotice{
 			Kind: ledger.NoticeRecovery, ID: strconv.FormatUint(h.Generation, 10), Status: "restored",
@@ -176,7 +178,6 @@ func FinishRecovery(x *journal.Tx, now time.Time, c *ledger.FinishRecovery) stat
 			"尚未与核心系统核对完毕，请稍候并查看 gateway recovery show。")
 	}
 	h.Stage, h.Finished = ledger.StageOpen, now
-	payer.ReportLostPayouts(x) // The recovery may have begun before the backup's data format was upgraded.
 	visit.Thaw(x)
 	payer.BookPostponedHolds(x)
 	endDelayedGrants(x, now)

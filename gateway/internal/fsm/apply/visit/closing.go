@@ -105,7 +105,9 @@ func continueReversal(x *journal.Tx, now time.Time, p *ledger.PaymentRecord) sta
 	case payment.ReversalRefunds:
 		return refundReversed(x, now, p)
 	case payment.ReversalFailed:
-		if p.Reversal.RefundID == "" && !p.Reversal.IsSettled { // No refund can begin. A failed one has its own alarm.
+		if !x.ReplaysBefore(ledger.FormatResults) {
+			payer.UpdateRefundAlarms(x, p)
+		} else if p.Reversal.RefundID == "" { // No refund can begin. A failed refund has its own alarm.
 			payer.RaiseRefundFailed(x, p, p.ID, p.Unreturned())
 		}
 	case payment.ReversalWaits, payment.ReversalDone:

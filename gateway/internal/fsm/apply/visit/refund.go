@@ -203,6 +203,21 @@ func StoreRefundAnswer(
 	}
 }
 
+// SettleDebt lets operators end a debt, unless a refund that is in progress or lost may return the same money.
+func SettleDebt(x *journal.Tx, c *ledger.SettleIrregular) state.Outcome {
+	p := x.Payments.Get(ledger.PaymentOfDebt(c.Item.ID))
+	if x.History.InRecovery() || p != nil && (p.HasOpenRefund() || mayLackRefunds(x, p)) {
+		return journal.RefuseState(
+			"A refund or a recovery is in progress, and may return the same money. Pay nothing until it has ended.",
+			"有退费或灾后恢复正在进行，可能退还同一笔款项。结束之前请勿付款。")
+	}
+	out := payer.SettleDebt(x, p, c)
+	if p != nil && out.Code == "" {
+		ActOnPayment(x, p, nil)
+	}
+	return out
+}
+
 // ExpireRefund resends the requests that have no final response, and raises an alarm if the refund is overdue. A refund
 // never fails because of a timeout. The result is false if the refund has a different deadline by now.
 func ExpireRefund(x *journal.Tx, now time.Time, item state.Deadline) bool {
