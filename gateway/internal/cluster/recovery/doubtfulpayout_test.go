@@ -124,7 +124,7 @@ func TestExcessOfABillIsPaidOutOnce(t *testing.T) {
 		for _, request := range []string{"first", "second"} {
 			f := w.Regions[beijing].PaymentRequest(w.Son, "bill", "100.00")
 			f.Amount, f.Confirm = "50.00", client.ConfirmAuto
-			p, _, err := w.Regions[beijing].Service.CreatePayment(t.Context(), regiontest.RequestKey(request), f)
+			p, _, err := w.Regions[beijing].Service.CreatePayment(w.T.Context(), regiontest.RequestKey(request), f)
 			w.Must(err)
 			ids = append(ids, p.PaymentID)
 		}

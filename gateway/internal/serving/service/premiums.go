@@ -5,17 +5,19 @@ package service
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
 )
@@ -130,11 +132,29 @@ func (s *Service) premiumOrder(ctx context.Context, o PremiumOrder) (payment.Ord
 		return payment.Order{}, err
 	}
 	digest := s.Vault.Hash([]byte("premium"), []byte(p.Key()))
-	bill := fmt.Sprintf("%s-%d-%s", p.Purpose, p.Year, hex.EncodeToString(digest[:10]))
+	bill, err := s.skipRepaidBills(ctx, office, fmt.Sprintf("%s-%d-%x", p.Purpose, p.Year, digest[:10]))
+	if err != nil {
+		return payment.Order{}, err
+	}
 	return payment.Order{
 		Beneficiary: o.Who, Credential: payment.ECredential, Holder: o.Who.Number,
 		Institution: office, InstitutionKind: policy.KindTax, Purpose: p.Purpose,
 		VisitID: bill, VisitDate: s.today(), Bill: payment.Bill{ID: bill, Total: p.Amount, SelfBorne: p.Amount},
 		Amount: p.Amount, DecideWithin: premiumTimeLimit, Grants: o.Grants,
 	}, nil
+}
+
+// skipRepaidBills returns another ID if operators have paid out the bill's payment, because that frees no bill.
+func (s *Service) skipRepaidBills(ctx context.Context, office, bill string) (string, error) {
+	used, err := leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (money.Amount, error) {
+		return v.BillUsed(office, bill)
+	})
+	if err != nil || used == 0 {
+		return bill, err
+	}
+	payments, err := s.PaymentsOfBill(ctx, office, bill)
+	if err != nil || !slices.ContainsFunc(payments, func(p api.BillPayment) bool { return p.Settled == used }) {
+		return bill, err
+	}
+	return s.skipRepaidBills(ctx, office, bill+"-2")
 }

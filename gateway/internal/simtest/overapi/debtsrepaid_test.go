@@ -72,11 +72,7 @@ func TestDebtRepaidBeforeTheUpgradeIsNotOwed(t *testing.T) {
 		k.wantPayment(path, changed(part, "request_id", "part-again"), "done")
 		k.wantSpent(150_00)
 		k.put(&ledger.Upgrade{Format: ledger.FormatNewest})
-		out, _ := k.Regions[k.at].Put(k.t.Context(),
-			&ledger.ResolveAlarm{What: ledger.AlarmRefundFailed, ID: refund.ID(id, 1), Reason: "repeated", By: "li"})
-		if out.Code != "" && out.Detail != "" {
-			k.t.Errorf("the refund was repeated, but the operator is told: %s", out.Detail)
-		}
+		k.wantDebts()
 	})
 }
 

@@ -82,6 +82,7 @@ func prepareFormats(x *journal.Tx, from, to int) {
 		payer.ChangeCoreLoss(x, func(loss *ledger.CoreLoss) { loss.Changed = x.Now })
 	}
 	if reaches(ledger.FormatResults) {
+		payer.ConvertDebts(x)
 		payer.ReportLostPayouts(x)
 	}
 }

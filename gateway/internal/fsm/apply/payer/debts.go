@@ -123,6 +123,20 @@ func UpdateRefundAlarms(x *journal.Tx, p *ledger.PaymentRecord) {
 	}
 }
 
+// ConvertDebts updates the alarms about failed refunds at the upgrade. Before format 17, a refund lowered none of them.
+func ConvertDebts(x *journal.Tx) {
+	var ids []string
+	x.Fail(x.View().VisitAlarmsOf(ledger.AlarmRefundFailed, func(a *ledger.AlarmRecord) bool {
+		ids = append(ids, ledger.PaymentOfDebt(a.ID))
+		return true
+	}))
+	for _, id := range slices.Compact(ids) {
+		if p := x.Payments.Get(id); p != nil {
+			UpdateRefundAlarms(x, p)
+		}
+	}
+}
+
 // hasAlarm reports whether a failed refund is listed or settled. Before format 17, one operator could dismiss it.
 func hasAlarm(x *journal.Tx, id string) bool {
 	a := x.FindAlarm(ledger.AlarmRefundFailed, id)

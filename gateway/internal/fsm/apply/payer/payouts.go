@@ -42,17 +42,12 @@ func SettleDebt(x *journal.Tx, p *ledger.PaymentRecord, c *ledger.SettleIrregula
 func checkPayout(x *journal.Tx, p *ledger.PaymentRecord, debt *ledger.Irregular) state.Outcome {
 	switch first := debt.Day.AddDays(payoutWaitDays); {
 	case debt.Kind == ledger.AlarmPremiumOwed && (p == nil || p.CapturedSum() == 0):
-	case debt.Kind != ledger.AlarmRefundFailed:
+	case debt.Kind != ledger.AlarmRefundFailed || p == nil:
 		return journal.RefuseState(
 			"Only a refund may return this money, so pay nothing. A refund that fails has its own alarm. If another "+
 				"payment was refunded instead, use --as written_off.",
 			"该款项只能通过退费退回，请勿付款。退费失败时另有告警。如已退回另一笔支付，请使用 --as written_off。")
-	case p != nil && listOwed(x, p)[debt.ID] != debt.Amount: // Before format 17, a refund lowered no alarm.
-		UpdateRefundAlarms(x, p)
-		return journal.RefuseState(
-			"Refunds have returned some or all of this money. Pay nothing, and see gateway alarms list.",
-			"该款项已有部分或全部通过退费退回。请勿付款，并查看 gateway alarms list。")
-	case p != nil && mayBeRepeated(x, p, debt.ID):
+	case mayBeRepeated(x, p, debt.ID):
 		return journal.RefuseState(
 			"Another refund may stand for the same money, so pay nothing. Have the platform request all that it still "+
 				"owes as one refund, and end the older alarms with --as written_off.",
