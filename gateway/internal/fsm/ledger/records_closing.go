@@ -129,6 +129,9 @@ func (p *PaymentRecord) PremiumAmount(format int) money.Amount {
 	if replaysBefore(format, FormatBills) {
 		return p.UsedAmount()
 	}
+	if p.Reversal != nil && p.Reversal.IsSettled {
+		return 0
+	}
 	return p.UsedAmount().Less(p.Repaid) + p.ShortfallOfBill()
 }
 

@@ -131,9 +131,14 @@ func ConvertDebts(x *journal.Tx) {
 		return true
 	}))
 	for _, id := range slices.Compact(ids) {
-		if p := x.Payments.Get(id); p != nil {
-			UpdateRefundAlarms(x, p)
+		p := x.Payments.Get(id)
+		if p == nil {
+			continue
 		}
+		if a := x.FindAlarm(ledger.AlarmPremiumOwed, id); a != nil && a.IsOpen() && len(listRefundAlarms(x, p)) == 0 {
+			x.RaiseMoneyAlarm(ledger.AlarmRefundFailed, id, "", p.Unreturned()) // Only this alarm allows a payout.
+		}
+		UpdateRefundAlarms(x, p)
 	}
 }
 

@@ -368,7 +368,7 @@ func finishReturnedPremium(x *journal.Tx, now time.Time, rec *ledger.PremiumReco
 			r := ledger.PremiumRequest(rec)
 			r.ID += "-back"
 			c := &ledger.CreateRefund{Request: r, PaymentID: p.ID, Amount: left, Reason: "premium refused"}
-			if CreateRefund(x, now, c).Code != code.PossibleDuplicate || x.ReplaysBefore(ledger.FormatResults) {
+			if CreateRefund(x, now, c).Code == "" || x.ReplaysBefore(ledger.FormatResults) {
 				return
 			}
 			payer.RaiseRefundFailed(x, p, p.ID, left) // No platform would retry it.

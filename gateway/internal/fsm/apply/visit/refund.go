@@ -201,6 +201,9 @@ func StoreRefundAnswer(
 	if ended != nil {
 		payer.RepayDebts(x, p, ended)
 	}
+	if p.Reversal != nil && p.Reversal.IsSettled { // That may be the result of this response.
+		followPremiumUse(x, p)
+	}
 }
 
 // SettleDebt lets operators end a debt, unless a refund that is in progress or lost may return the same money.
