@@ -45,7 +45,7 @@ func TestHeldReversalKeepsTheRestOwed(t *testing.T) {
 // TestHeldReversalEndsAfterItsCheck: nothing was paid out.
 func TestHeldReversalEndsAfterItsCheck(t *testing.T) {
 	t.Parallel()
-	withOlderDebt(t, func(w *restoretest.LostRegion, bill client.PaymentRequest, failed client.Refund) {
+	withOlderDebt(t, func(w *restoretest.LostRegion, bill client.PaymentRequest, _ client.Refund) {
 		w.RecoverFully()
 		if s := connectCashier(w).Reverse(w.T.Context(), bill); s.Final {
 			w.T.Fatalf("the reversal gets %+v", s)

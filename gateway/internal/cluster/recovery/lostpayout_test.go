@@ -46,7 +46,8 @@ func confirmPayouts(w *restoretest.LostRegion, reason string) {
 // wantDebtAlarms compares the open alarms, except those about the days that a restore has lost.
 func wantDebtAlarms(w *restoretest.LostRegion, want ...string) {
 	w.T.Helper()
-	got := slices.DeleteFunc(w.OpenAlarms(), func(a string) bool { return strings.HasPrefix(a, ledger.AlarmDaysUnchecked) })
+	isAboutDays := func(alarm string) bool { return strings.HasPrefix(alarm, ledger.AlarmDaysUnchecked) }
+	got := slices.DeleteFunc(w.OpenAlarms(), isAboutDays)
 	if slices.Sort(got); !slices.Equal(got, want) {
 		w.T.Fatalf("alarms %q, want %q", got, want)
 	}

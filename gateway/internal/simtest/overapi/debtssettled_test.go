@@ -19,9 +19,9 @@ func (c *cashier) trySettling(id, end string) bool {
 	return c.trySettlingNow(id, end)
 }
 
-func (c *cashier) passDays(days time.Duration) {
+func (c *cashier) passDays(days int64) {
 	passTime(time.Second)
-	c.ahead.Add(int64(days * 24 * time.Hour))
+	c.ahead.Add(days * int64(24*time.Hour))
 	passTime(5 * time.Second)
 }
 

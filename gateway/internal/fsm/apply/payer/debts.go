@@ -3,6 +3,7 @@ package payer
 // This file keeps an alarm about owed money open until a refund or two operators have ended the debt.
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -26,7 +27,15 @@ func findDebt(x *journal.Tx, a *ledger.AlarmRecord) string {
 		}
 		return ""
 	}
-	item, err := x.View().FindItemOfAlarm(a.What, a.ID)
+	var kinds []string
+	switch a.What {
+	case ledger.AlarmShortfall, ledger.AlarmShortfallReversed, ledger.AlarmCaptureFailed, ledger.AlarmClaim:
+		kinds = []string{ledger.IrregularShortfall, ledger.IrregularClaim}
+	case ledger.AlarmCoreWon:
+		kinds = []string{ledger.IrregularCancelled}
+	}
+	matches := func(i *ledger.Irregular) bool { return slices.Contains(kinds, i.Kind) }
+	item, err := x.View().FindOpenIrregular(a.ID, matches)
 	x.Fail(err)
 	if item == nil {
 		return ""
@@ -36,7 +45,7 @@ func findDebt(x *journal.Tx, a *ledger.AlarmRecord) string {
 
 // isOwed reports whether the money of one of ledger.DebtAlarms has yet to be returned.
 func isOwed(x *journal.Tx, a *ledger.AlarmRecord) bool {
-	p := x.Payments.Get(ledger.PaymentOfDebt(a.ID))
+	p := x.Payments.Get(PaymentOfDebt(a.ID))
 	switch {
 	case p == nil: // A premium's home has the alarm, but not the payment.
 		return ledger.RegionOfID(a.ID) != x.Self
@@ -127,7 +136,7 @@ func UpdateRefundAlarms(x *journal.Tx, p *ledger.PaymentRecord) {
 func ConvertDebts(x *journal.Tx) {
 	var ids []string
 	x.Fail(x.View().VisitAlarmsOf(ledger.AlarmRefundFailed, func(a *ledger.AlarmRecord) bool {
-		ids = append(ids, ledger.PaymentOfDebt(a.ID))
+		ids = append(ids, PaymentOfDebt(a.ID))
 		return true
 	}))
 	for _, id := range slices.Compact(ids) {
@@ -234,3 +243,6 @@ func listExcessAlarms(x *journal.Tx, p *ledger.PaymentRecord) []*ledger.AlarmRec
 	}))
 	return slices.DeleteFunc(debts, func(a *ledger.AlarmRecord) bool { return a == nil || !a.IsOpen() })
 }
+
+// PaymentOfDebt returns the payment that the ID of a debt names, directly or through a refund.
+func PaymentOfDebt(id string) string { return cmp.Or(ledger.PaymentOfRefund(id), id) }

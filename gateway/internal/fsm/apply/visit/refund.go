@@ -208,7 +208,7 @@ func StoreRefundAnswer(
 
 // SettleDebt lets operators end a debt, unless a refund that is in progress or lost may return the same money.
 func SettleDebt(x *journal.Tx, c *ledger.SettleIrregular) state.Outcome {
-	p := x.Payments.Get(ledger.PaymentOfDebt(c.Item.ID))
+	p := x.Payments.Get(payer.PaymentOfDebt(c.Item.ID))
 	if x.History.InRecovery() || p != nil && (p.HasOpenRefund() || mayLackRefunds(x, p)) {
 		return journal.RefuseState(
 			"A refund or a recovery is in progress, and may return the same money. Pay nothing until it has ended.",
