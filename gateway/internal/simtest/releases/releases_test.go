@@ -305,10 +305,10 @@ func (f *federation) parseFen(amount string) int64 {
 }
 
 // pay pays a new bill of 80.00. A decline is retried with another bill, because a link may not be ready yet.
+// After an error, the same request is retried, because it may have paid.
 func (f *federation) pay(g grant, visit string) {
-	api := f.newClient(visit)
+	api, id := f.newClient(visit), client.NewRequestID()
 	f.await(func() error {
-		id := client.NewRequestID()
 		p, err := api.CreatePayment(f.t.Context(), client.PaymentRequest{
 			RequestID: id, Beneficiary: g.Beneficiary, Grants: []string{g.ID}, Confirm: client.ConfirmAuto,
 			Credential:  client.Credential{Type: client.CredentialECredential, HolderIDNumber: g.Beneficiary.IDNumber},
@@ -328,6 +328,7 @@ func (f *federation) pay(g grant, visit string) {
 			return fmt.Errorf("the payment has no result: %+v", p)
 		})
 		if p.Captured != "80.00" {
+			id = client.NewRequestID()
 			return fmt.Errorf("the bill is not paid: %+v", p)
 		}
 		return nil
