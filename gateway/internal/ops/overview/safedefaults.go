@@ -16,23 +16,12 @@ import (
 
 const keysShown = 10
 
-// AdviseSafeDefaults is silent in a testnet, which has no operators. Every node judges its own configuration, and the
-// leader judges the keys.
+// AdviseSafeDefaults is silent in a testnet, which has no operators. Only the leader judges the keys.
 func AdviseSafeDefaults(in ledger.InForce, c config.Operators, leads bool, now time.Time) []admin.Finding {
-	if c.None {
+	if c.None || !leads {
 		return nil
 	}
 	var out []admin.Finding
-	if !c.ApproveImports {
-		out = append(out, admin.Finding{
-			Step: "staff", What: say("one operator can import balances, rules and institutions", "一名操作员即可导入余额、规则和定点机构"),
-			Fix: say("Set operators.approve_imports on every node. See docs/operations/operators.md.",
-				"请在每个节点上设置 operators.approve_imports，见 docs/operations/operators.md。"),
-		})
-	}
-	if !leads {
-		return out
-	}
 	warn := func(ids []string, what, fix admin.Words) {
 		if len(ids) > keysShown {
 			ids = append(ids[:keysShown], "…")
