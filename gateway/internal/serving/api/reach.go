@@ -120,6 +120,22 @@ func ParseInstitutions(codes, roles []string) ([]string, error) {
 	return lists.Distinct(codes), nil
 }
 
+// CheckKeyReach rejects a key that is too wide for a region with real accounts. ofPlatform has the roles of the other
+// keys of its platform.
+func CheckKeyReach(roles, ofPlatform, institutions []string) error {
+	all := slices.Concat(roles, ofPlatform)
+	switch {
+	case MayPay(roles) && MayBind(all), MayBind(roles) && MayPay(all):
+		return bilingual.Errorf("roles: a platform that creates grants and pays could bind a stranger and spend that "+
+			"account: give payments and grants to different platforms, each with its own key",
+			"roles：既能创建授权又能支付的平台可以绑定陌生人并使用其账户：请将 payments 和 grants 分给不同的平台，并各用各的密钥")
+	case MayPay(roles) && len(institutions) == 0:
+		return bilingual.Errorf("institutions: list the codes under which this key may pay, or write all",
+			"institutions：请列出该密钥可用于支付的机构代码，或填写 all")
+	}
+	return nil
+}
+
 func (c Caller) isLimited() bool { return c.key != nil && len(c.key.Institutions) > 0 }
 
 // checkInstitution rejects a bill of an institution that the caller's key does not list, and audits it.
