@@ -65,7 +65,11 @@ type regionFile struct {
 	Staff     []staffEntry    `yaml:"staff"`
 	Platforms []platformEntry `yaml:"platforms"`
 
-	ApproveImports bool `yaml:"approve_imports"`
+	CoreSample struct {
+		IDNumber string `yaml:"id_number"`
+		Name     string `yaml:"name"`
+		Balance  string `yaml:"balance"`
+	} `yaml:"core_sample"`
 }
 
 type staffEntry struct {
@@ -284,8 +288,6 @@ func (f *regionFile) newConfig(invitation *papers.Invitation, plan *setup.Plan) 
 	c.APITLS = config.APITLS{CertFile: kit.CertificateFile, KeyFile: kit.KeyFile, ClientCAFile: platformsCA + ".crt"}
 	c.Keys = config.Keys{Dir: kit.KeysFolder, KEKFile: kit.KEKFile}
 	c.Operators.None, c.Operators.File = false, operatorsName
-	c.Operators.ApproveImports = c.Operators.ApproveImports || f.ApproveImports
-	plan.ApprovesImports = c.Operators.ApproveImports
 	c.SetupFile, c.RulesFile = setupName, cmp.Or(f.Rules, c.RulesFile)
 	c.Backup.Target, c.Backup.S3File = f.Backup.Target, f.Backup.S3File
 	c.Directory = config.Directory{
