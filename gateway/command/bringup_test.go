@@ -36,7 +36,8 @@ type trial struct {
 
 const (
 	asAuthority = " --office @office --keys @authority --kek-file @authority.kek"
-	publishLine = "office publish --office @office"
+	onlineLine  = "office publish --office @office"
+	publishLine = onlineLine + " --offline"
 	joinLine    = "region join @110000 --office @office --officers @chen.card,@lin.card"
 )
 
@@ -51,7 +52,7 @@ func newTrial(t *testing.T) *trial {
 	for _, who := range []string{"a", "b", "stranger"} {
 		r.must(fmt.Sprintf("office key --keys @%s --kek-file @%[1]s.kek --out @%[1]s.root", who))
 	}
-	r.must("office init --name Trial --roots @a.root,@b.root" + asAuthority)
+	r.must("office init --name Trial --roots @a.root,@b.root" + r.typeRoots("a.root", "b.root") + asAuthority)
 	return r
 }
 
@@ -121,8 +122,10 @@ func (r *trial) initRegion(code string) string {
 func TestOfficeTakesTwo(t *testing.T) {
 	t.Parallel()
 	r := newTrial(t)
-	r.mustRefuse("office init --name T --roots @a.root,@b.root"+asAuthority, "will not be overwritten")
-	r.mustRefuse("office init --name T --roots @a.root,@a.root"+asAuthority, "a different file")
+	r.mustRefuse("office init --name T --roots @a.root,@b.root"+r.typeRoots("a.root", "b.root")+asAuthority,
+		"will not be overwritten")
+	r.mustRefuse("office init --name T --roots @a.root,@a.root"+r.typeRoots("a.root", "a.root")+asAuthority,
+		"a different file")
 	r.mustRefuse("office init --name T --roots @a.root,@b.root --threshold 1"+asAuthority, "must not sign alone")
 	r.mustRefuse("office key --keys @a --kek-file @a.kek --out @new.root", "will not be overwritten")
 	admit := func(code string) string {

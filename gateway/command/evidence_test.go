@@ -67,9 +67,9 @@ func withEvidenceCase(t *testing.T, act func(c *caseFiles)) {
 		for _, r := range []*regiontest.Region{sh, bj} {
 			c.archives[string(r.Code)] = f.ArchiveDir(r, r.Node)
 		}
-		root := f.Roots.Keys[0].ID + "=" + base64.StdEncoding.EncodeToString(f.Roots.Keys[0].Public)
+		root := writeRoots(t, f.Roots.Keys[0].ID+"="+base64.StdEncoding.EncodeToString(f.Roots.Keys[0].Public))
 		first := writeFile(t, "directory-1.json", string(f.Directory.Signed()))
-		c.trust = []string{"--root", root, "--directory", first}
+		c.trust = []string{"--roots", root, "--directory", first}
 		for i := range f.Data.Members {
 			f.Data.Members[i].Keys = slices.Clone(f.Data.Members[i].Keys)
 			for k := range f.Data.Members[i].Keys {
@@ -81,9 +81,16 @@ func withEvidenceCase(t *testing.T, act func(c *caseFiles)) {
 		}
 		second := writeFile(t, "directory-2.json", string(f.Directory.Signed()))
 		c.later = append(slices.Clone(c.trust), "--directory", second)
-		c.afterward = []string{"--root", root, "--directory", second}
+		c.afterward = []string{"--roots", root, "--directory", second}
 		act(c)
 	})
+}
+
+// writeRoots returns a roots file with one key, which is given as ID=KEY.
+func writeRoots(t *testing.T, key string) string {
+	t.Helper()
+	id, public, _ := strings.Cut(key, "=")
+	return writeFile(t, "roots.yaml", "threshold: 1\nroots: [{id: '"+id+"', public: '"+public+"'}]\n")
 }
 
 // pay makes and confirms a payment, and keeps its bundle and the body of its request.
@@ -167,7 +174,7 @@ func TestEvidenceVerify(t *testing.T) {
 		if text = c.verify(command.StatusUnjudged, c.bundle, c.afterward...); !strings.Contains(text, "inconclusive") {
 			c.t.Error(text)
 		}
-		c.verify(command.StatusUnjudged, c.bundle, "--directory", c.trust[3], "--root", c.key)
+		c.verify(command.StatusUnjudged, c.bundle, "--directory", c.trust[3], "--roots", writeRoots(c.t, c.key))
 		c.verify(command.StatusUsage, c.bundle, "--directory", c.trust[3])
 		c.verify(command.StatusUsage, c.bundle, append(c.trust, "--platform", "x")...)
 		c.verify(command.StatusRefused, filepath.Join(c.t.TempDir(), "none"), c.trust...)
@@ -278,9 +285,7 @@ func TestEvidenceVerifyArchive(t *testing.T) {
 		if !strings.Contains(text, "of 310000") || !strings.Contains(text, " 6 platform requests") {
 			c.t.Error(text)
 		}
-		if text = verify(command.StatusGood, dir); !strings.Contains(text, "no region signatures") {
-			c.t.Error(text)
-		}
+		verify(command.StatusUsage, dir)
 		verify(command.StatusDoubtful, dir, c.later...)
 		verify(command.StatusUnjudged, dir, c.afterward...)
 		text = verify(command.StatusGood, dir, append(c.trust, "-o", "json")...)

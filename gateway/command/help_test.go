@@ -79,13 +79,13 @@ func TestOutputFlagPrintsJSON(t *testing.T) {
 	t.Parallel()
 	node := " --session " + writeFile(t, "session", "") + " --admin " + serveJSON(t, `{"day":"2026-12-18"}`)
 	for line, format := range map[string]string{
-		"status" + node:                                   "raw",
-		"platforms list" + node:                           "json",
-		"notices list" + node:                             "json",
-		"recovery show" + node:                            "json",
-		"reconcile show --peer 310000 --day today" + node: "json",
-		"reconcile explain h-1 --peer 310000" + node:      "json",
-		"evidence verify-archive " + t.TempDir():          "json",
+		"status" + node:                                        "raw",
+		"platforms list" + node:                                "json",
+		"notices list" + node:                                  "json",
+		"recovery show" + node:                                 "json",
+		"reconcile show --peer 310000 --day today" + node:      "json",
+		"reconcile explain h-1 --peer 310000" + node:           "json",
+		"evidence verify-archive " + t.TempDir() + anyTrust(t): "json",
 	} {
 		out, _, err := run(t, strings.Fields(line+" --output "+format)...)
 		if !strings.HasPrefix(out, "{") {
@@ -151,7 +151,7 @@ func TestPublicKeyInAnotherFormNamesTheRightOne(t *testing.T) {
 	for _, key := range []string{"04" + strings.Repeat("ab", 64), strings.Repeat("ab", 64), "MFkwEwYH"} {
 		roots := writeFile(t, "roots.yaml", "threshold: 1\nroots: [{id: a, public: "+key+"}]\n")
 		for _, args := range [][]string{
-			{"evidence", "verify", bundle, "--directory", bundle, "--root", "a=" + key},
+			{"evidence", "verify", bundle, "--directory", bundle, "--roots", roots},
 			{"directory", "verify", bundle, "--roots", roots},
 		} {
 			if _, _, err := run(t, args...); err == nil || !strings.Contains(err.Error(), "base64 of 04, x and y") {

@@ -79,6 +79,9 @@ func TestCommandsUseAModule(t *testing.T) {
 		{line: "office admit @region/request.json --region 110000 --office @second" + authority},
 		{line: "office sign --office @second" + other},
 	} {
+		if strings.HasPrefix(step.line, "office init") {
+			step.line += f.typeRoots("m3.pub", "a.root")
+		}
 		if said, err := f.as("nobody", step.line); (err != nil) != step.fails || !strings.Contains(said, step.want) {
 			t.Errorf("%s: %s", step.line, said)
 		}

@@ -103,7 +103,7 @@ func TestJSONIsTheSameInEveryLanguage(t *testing.T) {
 	for _, line := range []string{
 		"pause list" + node, "pause begin 310000 --reason r" + node, "alarms list" + node, "watch --once" + node,
 		"members list --wait" + node, "payment find b-1 --reason r" + node, "recovery show" + node,
-		"evidence verify-archive -o json " + t.TempDir(), "rules schema",
+		"evidence verify-archive -o json " + t.TempDir() + anyTrust(t), "rules schema",
 	} {
 		want, _, wantErr := run(t, strings.Fields(line)...)
 		for _, flag := range []string{" --lang zh", " --lang en"} {
@@ -137,8 +137,8 @@ func TestLibraryErrorKeepsItsCauseAfterAChineseSentence(t *testing.T) {
 	t.Parallel()
 	missing := t.TempDir() + "/missing"
 	for line, want := range map[string]string{
-		"keys list --keys " + missing:        "无法使用密钥目录 " + missing + "：stat ",
-		"evidence verify-archive " + missing: "命令 evidence verify-archive 执行失败：open ",
+		"keys list --keys " + missing:                      "无法使用密钥目录 " + missing + "：stat ",
+		"evidence verify-archive " + missing + anyTrust(t): "命令 evidence verify-archive 执行失败：open ",
 	} {
 		_, _, err := run(t, strings.Fields(line+" --lang zh")...)
 		if !errors.Is(err, fs.ErrNotExist) || !strings.HasPrefix(err.Error(), want) {

@@ -48,7 +48,7 @@ func TestSignersSeeAndAgreeFirst(t *testing.T) {
 	r.answer("office key --keys @c --out @c.root", "", wait)
 	r.write("office/roots.yaml", string(r.readFile("office/roots.yaml"))+string(r.readFile("c.root")))
 	r.invite("110000")
-	admit := r.newKeys(keyfile.NewMemory(emm.New()), "110000").writeRequest("110000.invite")
+	admit := r.newKeys(keyfile.NewMemory(emm.New()), "110000").writeRequest("110000.invite") + " --offline"
 	r.must(admit)
 	const sign, declined = "office sign --office @office --keys @c", `.*\[y/N\] nothing was signed`
 	for _, c := range []struct {

@@ -121,11 +121,12 @@ func TestInvitationsAreChecked(t *testing.T) {
 	r.mustRefuse("office admit @changed --fingerprint "+fingerprint+asAuthority, "not signed by the key")
 	r.ahead = 31 * 24 * time.Hour
 	r.mustRefuse(good, "expired on")
+	r.ahead = 0
+	r.mustRefuse(good, "no Kafka login")
 	if !bytes.Equal(draft, r.readFile("office/draft.json")) {
 		t.Error("a rejected request has changed the draft")
 	}
-	r.ahead = 0
-	r.must(good, "new member 110000", "6200110000", "no Kafka login")
+	r.must(good+" --offline", "new member 110000", "6200110000")
 	r.mustRefuse(r.newKeys(ring, "110000").writeRequest("110000.invite"), "already used for other keys")
 	r.mustRefuse("office invite 110000 --name R --brokers k.example:1"+asAuthority, "already a member")
 	r.must(signAs("a"))
@@ -195,8 +196,9 @@ func TestAdmissionCreatesKafkaLogin(t *testing.T) {
 		t.Errorf("%v, %v, %s", err, troubles, &log)
 	}
 	r.mustRefuse("office renew"+asAuthority+login, "not read to its end", "version 2")
-	r.must("office needs"+login, "gongji.in.000000 .*retention.ms=3888000000", "Read .*gongji.in.000000")
-	r.must("office needs" + login + create)
+	r.must("office needs --office @office"+login, "gongji.in.000000 .*retention.ms=3888000000",
+		"Read .*gongji.in.000000")
+	r.must("office needs --office @office" + login + create)
 	r.check(bus.Publish(t.Context(), federation.OfficeInbox(), report))
 	r.must("office status --office @office"+login, `"v9": 110000`)
 }

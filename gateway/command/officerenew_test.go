@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -282,15 +281,6 @@ func TestRenewalFromFile(t *testing.T) {
 	}
 }
 
-func (r *trial) rootFlags() string {
-	flags := " --threshold 2"
-	key := regexp.MustCompile(`id: (\S+)\s+public: (\S+)`)
-	for _, m := range key.FindAllSubmatch(r.readFile("office/roots.yaml"), -1) {
-		flags += fmt.Sprintf(" --root %s=%s", m[1], m[2])
-	}
-	return flags
-}
-
 // TestRootsAreReplaced (R-37): both holders retire. Members of earlier releases get the old signatures until all
 // members report that they follow, and an auditor can use the old or the new roots for all versions.
 func TestRootsAreReplaced(t *testing.T) {
@@ -299,7 +289,8 @@ func TestRootsAreReplaced(t *testing.T) {
 	for _, who := range []string{"c", "d"} {
 		o.must(fmt.Sprintf("office key --keys @%s --kek-file @%[1]s.kek --out @%[1]s.root", who), "fingerprint")
 	}
-	oldRoots, oldFlags := string(o.readFile("office/roots.yaml")), o.rootFlags()
+	const oldFlags, newFlags = " --roots @old.yaml", " --roots @office/roots.yaml"
+	oldRoots := string(o.readFile("office/roots.yaml"))
 	o.write("old.yaml", oldRoots)
 	o.write("office/roots.yaml", oldRoots+string(o.readFile("c.root")))
 	o.mustRefuse(publishLine, "was edited")
@@ -307,11 +298,11 @@ func TestRootsAreReplaced(t *testing.T) {
 	const roots = "office roots --office @office --remove @a.root"
 	o.mustRefuse(roots, "must not sign alone")
 	o.mustRefuse(roots+" --add @a.kek", "not a file from")
-	o.must(roots+" --add @c.root", "ROOT KEYS CHANGE")
-	o.must("office roots --office @office --remove @b.root --add @d.root")
+	o.must(roots+" --add @c.root"+o.typeRoots("c.root"), "ROOT KEYS CHANGE")
+	o.must("office roots --office @office --remove @b.root --add @d.root" + o.typeRoots("d.root"))
 	o.mustRefuse(signAs("stranger"), "not a root key")
 	o.must(signAs("a"), "is retired", "is added", "指纹", "1 more of the current holders")
-	o.must(roots + " --add @c.root")
+	o.must(roots + " --add @c.root" + o.typeRoots("c.root"))
 	o.must(signAs("b"), "2 more of the future holders")
 	o.mustRefuse("directory alias 110000 --add root-keys:999:x"+onDraft, "office roots")
 	if said := o.must("directory alias 110000 --add 110101" + onDraft); strings.Contains(said, "root-keys") {
@@ -325,7 +316,7 @@ func TestRootsAreReplaced(t *testing.T) {
 	o.must(signAs("a"))
 	o.must(signAs("b"))
 	o.must(publishLine)
-	if strings.Contains(o.rootFlags(), strings.Fields(oldFlags)[3]) {
+	if strings.Contains(string(o.readFile("office/roots.yaml")), strings.Fields(oldRoots)[5]) {
 		t.Error("roots.yaml has a retired key")
 	}
 	for _, flag := range []string{" --without-old-roots", ""} {
@@ -342,7 +333,7 @@ func TestRootsAreReplaced(t *testing.T) {
 	}
 	o.must("directory verify @office/directory.json --roots @old.yaml --previous @office/versions/3.json", "valid")
 	o.write("empty", "")
-	for flags, versions := range map[string]string{oldFlags: "1 4", o.rootFlags(): "1 2 4"} {
+	for flags, versions := range map[string]string{oldFlags: "1 4", newFlags: "1 2 4"} {
 		for v := range strings.FieldsSeq(versions) {
 			flags += " --directory @office/versions/" + v + ".json"
 		}
@@ -350,11 +341,11 @@ func TestRootsAreReplaced(t *testing.T) {
 			t.Error(said)
 		}
 	}
-	o.mustRefuse("evidence verify @empty --directory @office/versions/1.json"+o.rootFlags(), "cannot use the directory")
+	o.mustRefuse("evidence verify @empty --directory @office/versions/1.json"+newFlags, "cannot use the directory")
 
 	o.invite("350100") // it follows, although it has not reported yet
 	admit := o.newKeys(keyfile.NewMemory(emm.New()), "350100").writeRequest("350100.invite")
-	for _, line := range []string{admit, o.renew} {
+	for _, line := range []string{admit + " --offline", o.renew} {
 		o.must(line)
 		o.must(signAs("c"))
 		o.must(signAs("d"))
@@ -446,7 +437,7 @@ func TestAdmissionWithoutLogins(t *testing.T) {
 	admit := o.newKeys(keyfile.NewMemory(emm.New()), "350100").writeRequest("350100.invite")
 	o.must(admit+flags+" --make --replicas 1", "350100: Kafka is ready")
 	o.publish("new member's request: 350100 " + strings.ToLower(admit[strings.LastIndex(admit, " ")+1:]))
-	o.must("office needs --make --replicas 1" + flags)
+	o.must("office needs --office @office --make --replicas 1" + flags)
 	bus, err := kafkabus.New(kafkabus.Options{Brokers: strings.Fields(flags)[1:]})
 	o.check(err)
 	defer func() { _ = bus.Close() }()

@@ -20,7 +20,7 @@ import (
 	"gongji/internal/freeport"
 )
 
-const rememberLine = "office needs --office @office --remember --make --replicas 1 --brokers "
+const rememberLine = "office needs --office @office --make --replicas 1 --brokers "
 
 func (r *trial) startBroker(options ...kfake.Opt) *kfake.Cluster {
 	r.t.Helper()
@@ -42,7 +42,7 @@ func TestMemberIsInvitedAgain(t *testing.T) {
 		r.ahead += time.Second
 		r.must(invite + flags)
 		keys := r.newKeys(keyfile.NewMemory(emm.New()), "110000")
-		return keys, keys.writeRequest("invite")
+		return keys, keys.writeRequest("invite") + " --make"
 	}
 	r.mustRefuse(invite+" --replace", "not a member")
 	_, unpublished := begin("")
@@ -59,7 +59,7 @@ func TestMemberIsInvitedAgain(t *testing.T) {
 	r.mustRefuse("office status --office @office", "ALL KEYS ARE REPLACED", "revocation in the draft is not published")
 	r.must(signAs("a"), "ALL KEYS ARE REPLACED", "EMPTY REGION")
 	r.must(signAs("b"))
-	r.must(publishLine, "110000.reply", "version 2 is published")
+	r.must(onlineLine, "110000.reply", "version 2 is published")
 	r.mustRefuse(first, "are revoked")
 	r.mustRefuse(stale, "already a member")
 	r.ahead += 46 * 24 * time.Hour
@@ -74,18 +74,19 @@ func TestMemberIsInvitedAgain(t *testing.T) {
 	r.check(err)
 	report := running.sign(papers.Report{Region: "110000", Made: time.Now()})
 	r.check(errors.Join(bus.Publish(t.Context(), federation.OfficeInbox(), report), bus.Close()))
-	r.mustRefuse(publishLine+" --offline", "--brokers")
-	for _, line := range []string{publishLine, third, invite + " --replace"} {
+	r.mustRefuse(publishLine, "--brokers")
+	for _, line := range []string{onlineLine, third, invite + " --replace"} {
 		r.mustRefuse(line, "has run.*restore its backup")
 	}
 	_, fourth := begin(" --replace --discard-history")
 	r.must(fourth)
 	r.must(signAs("a"), "ITS PAYMENTS ARE DISCARDED")
 	r.must(signAs("b"))
-	r.must(publishLine, "110000.reply")
+	r.must(onlineLine, "110000.reply")
 }
 
-// TestFolderRemembersKafka: it does so only on request, without a password, and never for other brokers.
+// TestFolderRemembersKafka: it always does so, without a password, and never for other brokers. Without
+// the settings, no command reports success unless it is offline.
 func TestFolderRemembersKafka(t *testing.T) {
 	t.Parallel()
 	r := newTrial(t)
@@ -96,28 +97,34 @@ func TestFolderRemembersKafka(t *testing.T) {
 	remember := rememberLine + address + " --mechanism scram-sha-512 --user office --password-file @secret " +
 		"--admin-user admin --admin-password-file @secret"
 	const invite = "office invite 110000 --name R --out @invite" + asAuthority
-	r.must(strings.Replace(remember, "--remember", "", 1))
 	r.mustRefuse(strings.Replace(remember, "@secret", password, 1))
-	r.mustRefuse(invite, "--remember")
+	r.mustRefuse(invite, "gateway office needs")
 	r.must(remember)
 	if bytes.Contains(r.readFile("office/kafka.json"), []byte(password)) {
 		t.Error("the folder has the password")
 	}
-	r.must("office needs --office @office --replicas 3", "User:office", "factor 3")
 	r.must("office needs --office @office --brokers "+address, "User:ANONYMOUS")
+	r.must(remember)
+	r.must("office needs --office @office --replicas 3", "User:office", "factor 3")
+	r.must("office needs --office @office", "factor 3")
+	r.must("office needs --office @office --replicas 1") // The admission still finds the administrator's login.
 	r.must(invite, address)
 	r.must(r.newKeys(keyfile.NewMemory(emm.New()), "110000").writeRequest("invite")+" --make", "Kafka is ready")
 	r.publish()
 	r.must("office renew"+asAuthority, "reports read")
 	r.publish()
 	r.check(os.Rename(r.path("secret"), r.path("moved")))
-	r.mustRefuse(publishLine, "secret")
-	r.must(publishLine + " --offline")
-	r.must(publishLine+" --password-file @moved", "version 2 is published")
+	r.mustRefuse(onlineLine, "secret")
+	r.must(publishLine)
+	r.must(onlineLine+" --password-file @moved", "version 2 is published")
 	r.check(os.Remove(r.path("office/kafka.json")))
-	r.must(publishLine, "NO REGION RECEIVES")
+	r.mustRefuse("office renew"+asAuthority, "gateway office needs")
+	r.must(signAs("a"))
+	r.must(signAs("b"))
+	r.mustRefuse(onlineLine, "no region would receive")
+	r.must(publishLine, "version 3")
 
-	r.must("office roots --office @office --remove @b.root --add @stranger.root")
+	r.must("office roots --office @office --remove @b.root --add @stranger.root" + r.typeRoots("stranger.root"))
 	for _, who := range []string{"b", "a", "stranger", "a"} {
 		if said := r.must(signAs(who)); strings.Contains(said, "earlier releases") {
 			t.Errorf("a new federation has no such members: %s", said)

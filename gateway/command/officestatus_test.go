@@ -40,12 +40,12 @@ func TestStatusFailsAfterAFailedPublication(t *testing.T) {
 	o.must(o.renew)
 	o.must(signAs("a"))
 	o.must(signAs("b"))
-	online := publishLine + " --brokers " + brokers.ListenAddrs()[0]
+	online := onlineLine + " --brokers " + brokers.ListenAddrs()[0]
 	if said, err := o.want(online); err == nil {
 		t.Fatal(said)
 	}
 	o.mustRefuse(o.status, "FAIL +directory.*not completely published")
-	o.mustRefuse(publishLine, "the last publication has failed")
+	o.mustRefuse(onlineLine, "no region would receive")
 	o.mustRefuse(o.status, "FAIL +directory.*not completely published")
 	o.must(publishLine + o.kafka + " --create-topic")
 	o.must(o.status)
@@ -57,10 +57,10 @@ func TestStatusFailsIfItStopsReadingReports(t *testing.T) {
 	o := newOfficeTrial(t, 2)
 	o.report(o.members[0], nil)
 	const blind = "office status --office @office"
-	o.must(blind, "warn +members.*not read recently") // This authority has never used Kafka.
+	o.mustRefuse(blind, "FAIL +inbox.*gateway office needs")
 	o.must(o.status)
 	o.ahead = 8 * officeDay
-	o.mustRefuse(blind, "FAIL +members.*not read recently")
+	o.mustRefuse(blind, "FAIL +inbox")
 	o.must(blind+" --offline", "warn +members.*not read recently")
 	o.must(o.status)
 }

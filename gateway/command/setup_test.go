@@ -61,7 +61,7 @@ func newFoundingWith(t *testing.T, login string, options ...kfake.Opt) *founding
 	t.Cleanup(brokers.Close)
 	f.brokers = " --brokers " + brokers.ListenAddrs()[0] + login
 	f.write("secret", "secret")
-	f.must("office needs --make --replicas 1" + f.brokers)
+	f.must("office needs --office @office --make --replicas 1" + f.brokers)
 	f.invitation = lastFingerprint(f.must("office invite 110000 --name 北京市 --out @invite" + asAuthority + f.brokers))
 	f.copyOfficers(&officersOfSetup)
 	for _, who := range []string{"chen", "lin"} {
@@ -365,7 +365,7 @@ func TestKafkaLoginFromTheRegion(t *testing.T) {
 		"kafka: {sasl: {mechanism: scram-sha-512, user: admin, password_file: secret}}\n")
 	f.copyChanged("region.yaml", "region.yaml", "safe: safe", "safe: safe\ncore: core.yaml")
 	request := printedFingerprint.FindStringSubmatch(f.must("region create @region.yaml --dir @n1"))[1]
-	f.must("office admit @n1/110000.request --fingerprint "+request+asAuthority, "no Kafka login")
+	f.must("office admit @n1/110000.request --offline --fingerprint " + request + asAuthority)
 	f.must(signAs("a"))
 	f.must(signAs("b"))
 	f.must(publishLine + f.brokers)

@@ -130,10 +130,12 @@ func TestCommandLine(t *testing.T) { //nolint:paralleltest // the folder of sess
 func checkAuditLog(t testing.TB, f *testbed, audrey *console, at func(...string) []string) {
 	t.Helper()
 	directory, whole := filepath.Join(f.dir, "directory.json"), ""
+	root := f.keys.Roots.Keys[0]
+	roots := writeRoots(t, root.ID, base64Of(root.Public))
 	until(t, "the region has signed its log", func() bool {
 		whole = filepath.Join(t.TempDir(), "log.jsonl")
 		audrey.must(nil, at("audit", "export", "--out", whole)...)
-		_, err := audrey.run("audit", "verify", whole, "--directory", directory)
+		_, err := audrey.run("audit", "verify", whole, "--directory", directory, "--roots", roots)
 		return err == nil
 	})
 	if show := audrey.must(nil, "audit", "show", whole); !strings.Contains(show, `"login" by "officer.one"`) {
@@ -148,15 +150,24 @@ func checkAuditLog(t testing.TB, f *testbed, audrey *console, at func(...string)
 	if err := os.WriteFile(spoilt, []byte(bad), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	audrey.must(command.ErrRefused, "audit", "verify", spoilt, "--directory", directory)
-	root := f.keys.Roots.Keys[0]
+	audrey.must(command.ErrRefused, "audit", "verify", spoilt, "--directory", directory, "--roots", roots)
 	other, err := emm.New().Generate()
 	if err != nil {
 		t.Fatal(err)
 	}
-	audrey.must(nil, "audit", "verify", whole, "--directory", directory, "--root", root.ID+"="+base64Of(root.Public))
 	audrey.must(command.ErrRefused, "audit", "verify", whole, "--directory", directory,
-		"--root", root.ID+"="+base64Of(other.Public()))
+		"--roots", writeRoots(t, root.ID, base64Of(other.Public())))
+}
+
+// writeRoots returns a roots file with one key.
+func writeRoots(t testing.TB, id, public string) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "roots.yaml")
+	text := "threshold: 1\nroots: [{id: '" + id + "', public: '" + public + "'}]\n"
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return file
 }
 
 func jsonOf(data []byte) json.RawMessage { return data }

@@ -97,9 +97,14 @@ func (d *backupDrill) checkPaymentFolder(name string) {
 	copied := d.t.TempDir()
 	d.must(os.WriteFile(filepath.Join(copied, filepath.Base(name)),
 		[]byte(readText(d.t, filepath.Join(d.cfg.DataDir, name))), 0o600))
-	d.wantText(d.run(nil, "evidence", "verify-archive", copied), "digests of payments")
+	root := d.cfg.Directory.Roots[0]
+	verify := []string{
+		"evidence", "verify-archive", copied, "--directory", d.cfg.Directory.File,
+		"--roots", writeRoots(d.t, root.ID, root.Public),
+	}
+	d.wantText(d.run(nil, verify...), "digests of payments")
 	d.flipByte(copied, "*.gpa")
-	d.wantText(d.run(command.ErrRefused, "evidence", "verify-archive", copied), filepath.Base(name))
+	d.wantText(d.run(command.ErrRefused, verify...), filepath.Base(name))
 	d.useFolder()
 	d.take(nil, "--now")
 	d.verify(nil)

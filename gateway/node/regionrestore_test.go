@@ -148,13 +148,16 @@ func (y typist) foundRegion(target, s3File string) typedNode {
 	} {
 		y.write(name, text)
 	}
+	var roots []string
 	for _, who := range []string{"chen", "lin"} {
-		y.run(fmt.Sprintf("office key --keys @%s-root --kek-file @%[1]s.kek --out @%[1]s.root", who))
+		key := fmt.Sprintf("office key --keys @%s-root --kek-file @%[1]s.kek --out @%[1]s.root", who)
+		roots = append(roots, y.run(key)[0])
 		y.run(fmt.Sprintf("operators enroll --name %s --officer --key @%[1]s --out @%[1]s.card --admin "+
 			"https://127.0.0.1:%d --key-passphrase-file @one --passphrase-file @two", who, port+1))
 	}
-	y.run("office init --name Trial --roots @chen.root,@lin.root --office @office" + authority)
-	y.run("office needs --make --replicas 1 --brokers " + kafka.ListenAddrs()[0])
+	y.run("office init --name Trial --roots @chen.root,@lin.root --office @office --fingerprint " +
+		strings.Join(roots, ",") + authority)
+	y.run("office needs --office @office --make --replicas 1 --brokers " + kafka.ListenAddrs()[0])
 	invitation := y.run("office invite 110000 --name 北京市 --out @invite" + authority + office)[0]
 	printed := y.run("region create @region.yaml --dir @n1")
 	n := y.start("n1")

@@ -155,7 +155,7 @@ func (r *agingRegion) verifyFolders(want error, part string) {
 	root := r.cfg.Directory.Roots[0]
 	for kind, args := range map[string][]string{"evidence": {"evidence", "verify-archive"}, "audit": {"audit", "verify"}} {
 		r.wantText(r.run(want, append(args, filepath.Join(r.cfg.DataDir, kind), "--directory", r.cfg.Directory.File,
-			"--root", root.ID+"="+root.Public)...), part)
+			"--roots", writeRoots(r.t, root.ID, root.Public))...), part)
 	}
 }
 

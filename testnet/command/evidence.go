@@ -56,10 +56,15 @@ func verifyEvidence(ctx context.Context, out io.Writer, session topology.Session
 	if err != nil {
 		return err
 	}
-	args := []string{"evidence", "verify", file, "--directory", l.Directory()}
+	roots := fmt.Appendf(nil, "threshold: %d\nroots:\n", max(c.Directory.Threshold, 1))
 	for _, r := range c.Directory.Roots {
-		args = append(args, "--root", r.ID+"="+r.Public)
+		roots = fmt.Appendf(roots, "  - {id: %q, public: %q}\n", r.ID, r.Public)
 	}
+	rootsFile := filepath.Join(l.Dir, "roots.yaml")
+	if err = topology.WriteFile(rootsFile, roots); err != nil {
+		return err
+	}
+	args := []string{"evidence", "verify", file, "--directory", l.Directory(), "--roots", rootsFile}
 	if language := narrate.Of(out).Language; language != "" {
 		args = append(args, "--lang", string(language))
 	}

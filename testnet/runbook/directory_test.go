@@ -67,9 +67,9 @@ func (f *federation) changeOverToInboxes() {
 // repairThreshold creates another authority as the page does. It then gives a node the threshold that it lacks.
 func (f *federation) repairThreshold() {
 	page, n := f.page("directory.md", "Root keys"), f.beijing.nodes[0]
-	f.run("", "mkdir other; cd other\nfor who in wang li zhao; do "+
+	f.run("", readRootsAloud("mkdir other; cd other\nfor who in wang li zhao; do "+
 		fill(f.t, page.command("office key"), "wang", "$who")+" --kek-file $who.kek; done\n"+
-		page.command("office init")+" --kek-file authority.kek\ncat office/roots.yaml", "threshold: 2")
+		page.command("office init")+" --kek-file authority.kek\ncat office/roots.yaml"), "threshold: 2")
 	f.configure(`^ +threshold:.*\n`, "", n)
 	f.whileStopped(n, page.command("gateway check")+" | grep 'warn .*roots'")
 	f.awaitOutput(operator, page.command("gateway status"), "warn +roots")
@@ -109,8 +109,8 @@ func (f *federation) replaceRootHolder() {
 	id := f.pay(f.shanghai, f.bill(f.shanghai, f.beijing.child, "1.00", "auto"), "captured").PaymentID
 	f.curlAs(auditor, n, fill(f.t, f.page("evidence.md", "Export a bundle").command("curl"), "p-310000-…", id))
 	f.run(n.folder, "gateway backup --now --config gateway.yaml --out ../../old-backup")
-	f.run("", "cp office/roots.yaml old-roots.yaml\n"+f.page("directory.md", "Replace a root key holder").blocks(1)[0],
-		"ROOT KEYS CHANGE", `version \d+ is published`)
+	replace := readRootsAloud(f.page("directory.md", "Replace a root key holder").blocks(1)[0])
+	f.run("", "cp office/roots.yaml old-roots.yaml\n"+replace, "ROOT KEYS CHANGE", `version \d+ is published`)
 	f.run("", `gateway office renew --keys authority --kek-file authority.kek
 		for who in sun wang; do gateway office sign --keys $who --kek-file $who.kek; done
 		gateway office publish $kafka --without-old-roots`)
@@ -128,8 +128,8 @@ func (f *federation) replaceRootHolder() {
 			f.t.Errorf("with %s: %s", file, out)
 		}
 	}
-	verify := f.withTrust("gateway evidence verify bundle.json --threshold 2")
-	f.run("", verify+"\n"+fill(f.t, verify, added[1], old[1], added[2], old[2]), id)
+	verify := f.withTrust("gateway evidence verify bundle.json")
+	f.run("", verify+"\n"+fill(f.t, verify, f.path("office", "roots.yaml"), "old-roots.yaml"), id)
 }
 
 // closeAndReopenPair (R-35) closes a pair that has no entry, and reopens it.

@@ -214,6 +214,13 @@ func addKEKFiles(script string) string {
 	})
 }
 
+// readRootsAloud passes the fingerprints that a script's new key holders see to the command that asks for them.
+func readRootsAloud(script string) string {
+	script = regexp.MustCompile(`gateway office key [^;\n]*`).ReplaceAllString(script, "$0 | tee -a holders")
+	return regexp.MustCompile(`gateway office (init|roots) `).ReplaceAllString(script,
+		"${0}--fingerprint $$(grep -oE '([0-9a-f]{8}-){3}[0-9a-f]{8}' holders | paste -sd, -; rm holders) ")
+}
+
 // try runs a script in a subfolder until its first error, and returns all its output.
 func (s *shell) try(folder, script string) (string, error) {
 	script = addKEKFiles(script)

@@ -178,15 +178,11 @@ func (f *federation) trustFlags() string {
 	for _, file := range versions {
 		flags.WriteString(" --directory " + file)
 	}
-	root := regexp.MustCompile(`(?s)(sign-[\w-]+).*?([\w+/]{87}=)`)
-	for _, m := range root.FindAllStringSubmatch(readFile(f.t, f.path("office", "roots.yaml")), -1) {
-		flags.WriteString(" --root " + m[1] + "=" + m[2])
-	}
-	return flags.String()
+	return flags.String() + " --roots " + f.path("office", "roots.yaml")
 }
 
 // withTrust replaces the example directories and root keys of a command.
 func (f *federation) withTrust(command string) string {
 	f.t.Helper()
-	return regexp.MustCompile(` --(directory|root) \S+`).ReplaceAllString(command, "") + f.trustFlags()
+	return regexp.MustCompile(` --(directory|roots) \S+`).ReplaceAllString(command, "") + f.trustFlags()
 }

@@ -66,7 +66,7 @@ func (s *shell) creationScript() string {
 	for _, who := range []string{"wang", "li", "zhao"} {
 		script.WriteString(fill(s.t, s.example("office key"), "wang", who))
 	}
-	return script.String() + s.example("office init") + s.example("office needs")
+	return readRootsAloud(script.String()+s.example("office init")) + s.example("office needs")
 }
 
 // admissionScript returns the commands of the authority and of both signers.

@@ -237,7 +237,7 @@ func (c *country) runInOffice(block string) {
 
 // replaceRootHolder replaces li, who has signed every directory so far.
 func (c *country) replaceRootHolder() {
-	c.runInOffice(readSection(c.t, "operations/directory.md", "Replace a root key holder").blocks(1)[0])
+	c.runInOffice(readRootsAloud(readSection(c.t, "operations/directory.md", "Replace a root key holder").blocks(1)[0]))
 	c.signers = []string{"sun", "zhao"} // The configured roots have only one of them.
 	for _, who := range c.signers {
 		lowerKeyCost(c.t, c.office.path(who))
@@ -301,12 +301,8 @@ func (c *country) keepFirstRecords(payment string) func() {
 	c.office.write("bundle.json", string(bundle))
 	n.run("gateway backup --now --out " + c.path("first-backup"))
 	return func() {
-		var flags string
-		root := regexp.MustCompile(`(?s)(sign-[\w-]+).*?([\w+/]{87}=)`)
-		for _, m := range root.FindAllStringSubmatch(readFile(c.t, c.office.path("office/roots.yaml")), -1) {
-			flags += " --root " + m[1] + "=" + m[2]
-		}
-		c.office.run(`gateway evidence verify bundle.json $(printf -- '--directory %s ' office/versions/[0-9]*.json)` + flags)
+		c.office.run(`gateway evidence verify bundle.json --roots office/roots.yaml \
+			$(printf -- '--directory %s ' office/versions/[0-9]*.json)`)
 		for _, from := range []string{c.path("first-backup"), c.path("backup", c.bj.code)} {
 			if out := n.retry("gateway backup verify --from " + from); strings.Contains(out, "warning") {
 				c.t.Errorf("%s: %s", from, out)

@@ -16,6 +16,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -118,13 +119,15 @@ func newProvince(t testing.TB, codes []string, families int, admit string) *prov
 	t.Cleanup(broker.Close)
 	broker.Control(p.broker.countRequest)
 	const authority = " --office @office --keys @authority --kek-file @authority.kek"
+	var roots []string
 	for _, who := range []string{"chen", "lin"} {
-		p.must("office key --keys @%[1]s.ring --kek-file @%[1]s.kek --out @%[1]s.root", who)
+		said := p.must("office key --keys @%[1]s.ring --kek-file @%[1]s.kek --out @%[1]s.root", who)
+		roots = append(roots, regexp.MustCompile(`([0-9a-f]{8}-){3}[0-9a-f]{8}`).FindString(said))
 		p.write(who+".wrap", "the synthetic passphrase of a folder")
 		p.write(who+".word", "the synthetic passphrase of a login")
 		p.must("operators enroll %s --out @%s.card", nameFactors(who), who)
 	}
-	p.must("office init --name Trial --roots @chen.root,@lin.root" + authority)
+	p.must("office init --name Trial --roots @chen.root,@lin.root --fingerprint %s", strings.Join(roots, ",")+authority)
 	for _, code := range codes {
 		p.initRegion(code, families)
 		p.must("office admit @%s/request.json --region %[1]s %s", code, admit+authority)

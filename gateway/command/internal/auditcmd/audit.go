@@ -202,18 +202,15 @@ func eachFile(path string, visit func(name string, r io.Reader) error) error {
 }
 
 type auditVerify struct {
-	Path       string   `arg:"" help:"Exported file, or archive folder."`
-	Directory  []string `required:"" placeholder:"FILE" help:"Federation directory. Also pass its older versions."`
-	Checkpoint string   `placeholder:"FILE" help:"Checkpoint stored elsewhere, to detect a truncated log."`
-	rootFlags
+	trustFlags
+
+	Path       string `arg:"" help:"Exported file, or archive folder."`
+	Checkpoint string `placeholder:"FILE" help:"Checkpoint stored elsewhere, to detect a truncated log."`
 }
 
 // Run verifies the log, or names the first thing that is wrong.
 func (a *auditVerify) Run(p *cli.Program) error {
-	if len(a.Root) == 0 {
-		p.Warn("warning: the directory's own signatures are not verified, because --root is not set / 未给出 --root,目录本身未经校验\n")
-	}
-	directories, err := a.readDirectories(a.Directory, cli.ErrRefused)
+	directories, err := a.readDirectories(cli.ErrRefused)
 	if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
 		return cli.UsageErrorf("%w", err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/config"
 	"gongji/gateway/internal/audit/evidence"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/support/textfile"
@@ -23,26 +24,20 @@ type EvidenceCommands struct {
 	VerifyArchive verifyArchive `cmd:"" help:"Verify the chain, signatures and completeness of an archive folder."`
 }
 
-// rootFlags name the roots of the federation.
-type rootFlags struct {
-	Root      []string `placeholder:"ID=KEY" help:"Root key that signs the directories, as base64 of 04|x|y."`
-	Threshold int      `default:"1" help:"Number of root signatures required. Use the threshold in roots.yaml."`
+// trustFlags name the federation's roots, and the directories that they have signed.
+type trustFlags struct {
+	Directory []string `required:"" placeholder:"FILE" help:"Signed directory. Pass every version, because keys rotate."`
+	Roots     string   `required:"" placeholder:"FILE" help:"The federation authority's roots.yaml."`
 }
 
-// readDirectories reads directories that the roots have signed; without roots they are taken as given. refused is the
-// error for others.
-func (f rootFlags) readDirectories(paths []string, refused error) ([]*federation.Directory, error) {
-	roots := federation.Roots{Threshold: f.Threshold}
-	for _, r := range f.Root {
-		id, public, err := idKey("--root", r)
-		if err != nil {
-			return nil, err
-		}
-		roots.Keys = append(roots.Keys, federation.RootKey{ID: id, Public: public})
+// readDirectories reads directories that the roots have signed. refused is the error for others.
+func (f trustFlags) readDirectories(refused error) ([]*federation.Directory, error) {
+	roots, err := cli.ParseFile(f.Roots, config.FileMax, cli.ParseRoots)
+	if err != nil {
+		return nil, cli.UsageErrorf("%w", err)
 	}
-	s := cli.NewChecker()
-	files, history := make([][]byte, len(paths)), federation.NewRootHistory(s, roots)
-	for i, path := range paths {
+	files, history := make([][]byte, len(f.Directory)), federation.NewRootHistory(cli.NewChecker(), roots)
+	for i, path := range f.Directory {
 		data, err := textfile.ReadInput(path, federation.DirectoryMax)
 		if err != nil {
 			return nil, err
@@ -50,13 +45,9 @@ func (f rootFlags) readDirectories(paths []string, refused error) ([]*federation
 		files[i] = bytes.TrimSpace(data)
 		history.Learn(files[i])
 	}
-	read := history.Read
-	if len(f.Root) == 0 {
-		read = func(data []byte) (*federation.Directory, error) { return federation.LoadDirectory(s.Hash, data) }
-	}
-	list := make([]*federation.Directory, 0, len(paths))
-	for i, path := range paths {
-		d, err := read(files[i])
+	list := make([]*federation.Directory, 0, len(files))
+	for i, path := range f.Directory {
+		d, err := history.Read(files[i])
 		if err != nil {
 			return nil, cli.WithStatus(refused, cli.Errorf("cannot use the directory %s: %w", path, err))
 		}
@@ -65,31 +56,14 @@ func (f rootFlags) readDirectories(paths []string, refused error) ([]*federation
 	return list, nil
 }
 
-// idKey reads an ID=KEY of the command line.
-func idKey(flag, text string) (string, []byte, error) {
-	id, key, ok := strings.Cut(text, "=")
-	if !ok || key == "" {
-		return "", nil, cli.UsageErrorf("%s must be ID=KEY, with the key in base64 as in the configuration file", flag)
-	}
-	public, err := cli.ParsePublicKey(flag, key)
-	if err != nil {
-		return "", nil, cli.UsageErrorf("%w", err)
-	}
-	return id, public, nil
-}
-
 // evidenceFlags name the directories that a check relies on, and the form of its result.
 type evidenceFlags struct {
-	Directory []string `placeholder:"FILE" help:"Signed directory. Pass every version, because keys rotate."`
-	rootFlags
+	trustFlags
 	cli.OutputFlag
 }
 
 func (f *evidenceFlags) trustedDirectories() (*evidence.Directories, error) {
-	if len(f.Directory) == 0 || len(f.Root) == 0 {
-		return nil, cli.UsageErrorf("specify what to trust with --directory FILE and --root ID=KEY")
-	}
-	list, err := f.readDirectories(f.Directory, cli.ErrUnjudged)
+	list, err := f.readDirectories(cli.ErrUnjudged)
 	if err != nil {
 		return nil, err
 	}
@@ -195,11 +169,13 @@ func (e *verifyBundle) newVerifier() (*evidence.Verifier, error) {
 		return nil, err
 	}
 	for _, text := range e.Platform {
-		id, public, err := idKey("--platform", text)
-		if err != nil {
-			return nil, err
+		id, key, _ := strings.Cut(text, "=")
+		if key == "" {
+			return nil, cli.UsageErrorf("%s must be ID=KEY, with the key in base64 as in the configuration file", "--platform")
 		}
-		v.Platforms[id] = public
+		if v.Platforms[id], err = cli.ParsePublicKey("--platform", key); err != nil {
+			return nil, cli.UsageErrorf("%w", err)
+		}
 	}
 	for _, path := range e.Body {
 		body, err := textfile.ReadInput(path, 1<<20)

@@ -22,17 +22,13 @@ type verifyArchive struct {
 	Checkpoint string `placeholder:"FILE" help:"Seal file stored elsewhere, to detect a truncated archive."`
 }
 
-// Run checks the folder. Without directories it checks digests, but no signature of a region. Errors: ErrRefused,
-// ErrDoubtful, ErrUnjudged, ErrUsage, those of files.
+// Run checks the folder. Errors: ErrRefused, ErrDoubtful, ErrUnjudged, ErrUsage, those of files.
 func (a *verifyArchive) Run(p *cli.Program) error {
-	v := &archive.EvidenceVerifier{Sealer: cli.NewChecker()}
-	if len(a.Directory) > 0 {
-		dirs, err := a.trustedDirectories()
-		if err != nil {
-			return err
-		}
-		v.Directories = dirs
+	dirs, err := a.trustedDirectories()
+	if err != nil {
+		return err
 	}
+	v := &archive.EvidenceVerifier{Sealer: cli.NewChecker(), Directories: dirs}
 	root, err := os.OpenRoot(a.Dir)
 	if err != nil {
 		return err
@@ -61,7 +57,7 @@ func (a *verifyArchive) Run(p *cli.Program) error {
 	return a.printResult(p, evidenceResult{
 		path: a.Dir, wrong: wrong, doubts: r.Doubts,
 		report: func() error {
-			return errors.Join(report(p, r, v.Directories != nil), printDeletion(p, order, deleted, v.Directories != nil))
+			return errors.Join(report(p, r), printDeletion(p, order, deleted))
 		},
 		fields: map[string]any{
 			"region": r.Region, "first": r.First, "last": r.Last, "records": r.Records, "signatures": r.Signatures,
@@ -71,21 +67,11 @@ func (a *verifyArchive) Run(p *cli.Program) error {
 	})
 }
 
-func (a *verifyArchive) printReport(p *cli.Program, r *archive.EvidenceReport, signatures bool) error {
-	what := p.Out.Sprintf("digests, %d signatures and %d platform requests", r.Signatures, r.Requests)
-	if !signatures {
-		what = p.Out.Sprintf("digests and %d platform requests, but no region signatures (pass --directory and --root to "+
-			"check them)",
-			r.Requests)
-	}
-	return a.printSummary(p, r, what)
+func (a *verifyArchive) printReport(p *cli.Program, r *archive.EvidenceReport) error {
+	return a.printSummary(p, r, p.Out.Sprintf("digests, %d signatures and %d platform requests", r.Signatures, r.Requests))
 }
 
-func (a *verifyArchive) printPaymentsReport(p *cli.Program, r *archive.EvidenceReport, signatures bool) error {
-	if !signatures {
-		return a.printSummary(p, r,
-			p.Out.Text("digests of payments, but no signatures (pass --directory and --root to check them)"))
-	}
+func (a *verifyArchive) printPaymentsReport(p *cli.Program, r *archive.EvidenceReport) error {
 	return a.printSummary(p, r, p.Out.Sprintf("digests of payments and %d signatures", r.Signatures))
 }
 
@@ -120,8 +106,5 @@ func (a *verifyArchive) readCheckpoint(v *archive.EvidenceVerifier) error {
 	if v.Checkpoint, err = archive.DecodeSeal(data); err != nil {
 		return err
 	}
-	if v.Directories != nil {
-		return archive.CheckSeal(v.Sealer, v.Directories, v.Checkpoint)
-	}
-	return nil
+	return archive.CheckSeal(v.Sealer, v.Directories, v.Checkpoint)
 }

@@ -107,14 +107,11 @@ func describeRetention(v cli.Voice, status admin.Retention) string {
 }
 
 // printDeletion says who authorized the absence of the first archives. The order may be nil.
-func printDeletion(p *cli.Program, o *archive.DeletionOrder, through uint64, verified bool) error {
+func printDeletion(p *cli.Program, o *archive.DeletionOrder, through uint64) error {
 	if o == nil || through == 0 {
 		return nil
 	}
 	signature := p.Out.Text("the region's signature is valid / 统筹区签名有效")
-	if !verified {
-		signature = p.Out.Text("its signature was not checked / 未校验签名")
-	}
 	return p.Print("numbers 1 to %[1]d were deleted by the order of %[2]q and %[3]q on %[4]s "+
 		"/ 第 1 至 %[1]d 号已按 %[2]q 和 %[3]q 于 %[4]s 下达的指令删除: %[5]s\n",
 		through, o.Officers[0], o.Officers[1], cli.BeijingTime(o.Ordered), signature)
@@ -140,5 +137,5 @@ func checkAuditDeletion(
 	if err = cmp.Or(err, o.Audit.CheckStart(r.First, hex.EncodeToString(r.Before[:]))); err != nil {
 		return cli.RefusedErrorf("%s: %w", archive.DeletionName, err)
 	}
-	return printDeletion(p, o, o.Audit.Through, true)
+	return printDeletion(p, o, o.Audit.Through)
 }

@@ -12,8 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"go.yaml.in/yaml/v3"
-
 	"gongji/crypto"
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
@@ -32,22 +30,8 @@ func ReadSignedBy(s cli.SignatureChecker, roots federation.Roots, path string) (
 	})
 }
 
-// ParseRoots reads the roots' file: threshold and roots as in a node's configuration.
-func ParseRoots(text []byte) (federation.Roots, error) {
-	var file struct {
-		Threshold float64       `yaml:"threshold"` // the decoder would round a fraction down for an int
-		Roots     []config.Root `yaml:"roots"`
-	}
-	d := yaml.NewDecoder(bytes.NewReader(text))
-	d.KnownFields(true)
-	if err := d.Decode(&file); err != nil {
-		return federation.Roots{}, err
-	}
-	if float64(int(file.Threshold)) != file.Threshold {
-		return federation.Roots{}, cli.Errorf("threshold must be a whole number / threshold 必须是整数")
-	}
-	return cli.TrustRoots(int(file.Threshold), file.Roots)
-}
+// ParseRoots is cli.ParseRoots.
+func ParseRoots(text []byte) (federation.Roots, error) { return cli.ParseRoots(text) }
 
 type dirSign struct {
 	File string `arg:"" help:"Draft, or directory that other key holders have signed."`
@@ -68,7 +52,7 @@ type dirSign struct {
 
 // Run shows the changes, asks, signs, and prints how many signatures there are.
 func (c *dirSign) Run(ctx context.Context, p *cli.Program) error {
-	roots, err := cli.ParseFile(c.Roots, config.FileMax, ParseRoots)
+	roots, err := cli.ParseFile(c.Roots, config.FileMax, cli.ParseRoots)
 	if err != nil {
 		return err
 	}
@@ -279,7 +263,7 @@ func (c *dirShow) Run(p *cli.Program) error {
 
 // readSigned reads a roots file, and a directory that has not been verified yet.
 func readSigned(rootsFile, directoryFile string) (federation.Roots, []byte, error) {
-	roots, err := cli.ParseFile(rootsFile, config.FileMax, ParseRoots)
+	roots, err := cli.ParseFile(rootsFile, config.FileMax, cli.ParseRoots)
 	signed, unread := textfile.Read(directoryFile, federation.DirectoryMax)
 	return roots, signed, cmp.Or(err, unread)
 }

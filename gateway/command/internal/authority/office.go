@@ -16,7 +16,6 @@ import (
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/keycmd"
 	"gongji/gateway/command/internal/mail"
-	"gongji/gateway/config"
 	"gongji/gateway/internal/formats/papers"
 )
 
@@ -123,6 +122,7 @@ func (c *officeKey) Run(p *cli.Program) error {
 type officeInit struct {
 	OfficeFolder
 	keycmd.OfficeRing
+	rootFingerprints
 
 	Name      string   `required:"" help:"Name of the CA that issues the regions' certificates."`
 	Roots     []string `required:"" placeholder:"FILE" help:"Public root keys, from gateway office key."`
@@ -136,16 +136,13 @@ func (c *officeInit) Run(p *cli.Program) error {
 		return cli.RefuseWith("one person must not sign alone: --threshold must be between 2 and the number of --roots (%d)",
 			"不得单人签发：--threshold 应不小于 2，且不大于 --roots 的个数（%d）", len(c.Roots))
 	}
-	text := fmt.Appendf(nil, "threshold: %d\nroots:\n", c.Threshold)
-	for _, file := range c.Roots {
-		half, err := mail.ReadMailed(file, config.FileMax)
-		if err != nil {
-			return err
-		}
-		text = fmt.Appendf(text, "%s\n", bytes.TrimRight(half, "\r\n"))
+	keys, err := c.readConfirmed(p, c.Roots)
+	if err != nil {
+		return err
 	}
-	roots, err := ParseRoots(text)
-	if err != nil || len(roots.Keys) != len(c.Roots) { // the error could quote a secret that was named by mistake
+	text := encodeRoots(federation.Roots{Threshold: c.Threshold, Keys: keys})
+	roots, err := cli.ParseRoots(text)
+	if err != nil || len(roots.Keys) != len(c.Roots) {
 		return cli.RefuseWith("--roots needs a different file from gateway office key --out for each key holder",
 			"--roots 应为各持有人用 gateway office key --out 生成的文件，且互不相同")
 	}
@@ -158,7 +155,7 @@ func (c *officeInit) Run(p *cli.Program) error {
 		return err
 	}
 	return errors.Join(mail.PrintFingerprint(p, c.Path(mail.RootsName), roots),
-		p.Print("next / 下一步: gateway office needs --brokers HOST:PORT,HOST:PORT,HOST:PORT --make --remember\n"))
+		p.Print("next / 下一步: gateway office needs --brokers HOST:PORT,HOST:PORT,HOST:PORT --make\n"))
 }
 
 func (c *officeInit) fillOffice(p *cli.Program, ring keycmd.KeeperFlags, roots []byte) error {

@@ -69,22 +69,22 @@ func (o OfficeFolder) auditRejection(p *cli.Program, file string, why error) err
 }
 
 // confirmFingerprint compares a fingerprint with the first of typed, or else with one that it prompts for. It never
-// prints the right one, which a hurried person would copy instead of calling the region.
+// prints the right one, which a hurried person would copy instead of calling the sender.
 func confirmFingerprint(p *cli.Program, file, fingerprint string, typed []string) error {
 	if len(typed) == 0 {
 		if p.Ask == nil {
-			return cli.UsageErrorf("ask the region for the fingerprint of %s, and pass it with --fingerprint "+
-				"/ 请向该统筹区询问 %[1]s 的指纹，并用 --fingerprint 指定", file)
+			return cli.UsageErrorf("ask the sender of %s for its fingerprint, and pass it with --fingerprint "+
+				"/ 请向发送方询问 %[1]s 的指纹，并用 --fingerprint 指定", file)
 		}
-		answer, err := p.Ask(p.Err.Sprintf("%s: type the fingerprint that the region reads to you / 请输入该统筹区读出的指纹: ", file))
+		answer, err := p.Ask(p.Err.Sprintf("%s: type the fingerprint that its sender reads to you / 请输入发送方读出的指纹: ", file))
 		if err != nil {
 			return err
 		}
 		typed = []string{answer}
 	}
 	if papers.TidyFingerprint(typed[0]) != fingerprint {
-		return cli.RefuseWith("%s does not have the fingerprint that you typed: call the region, and compare it again",
-			"%s 的指纹与输入的不符：请致电该统筹区重新核对", file)
+		return cli.RefuseWith("%s does not have the fingerprint that you typed: call its sender, and compare it again",
+			"%s 的指纹与输入的不符：请致电发送方重新核对", file)
 	}
 	return nil
 }

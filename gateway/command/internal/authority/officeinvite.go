@@ -205,6 +205,7 @@ func (a *applicant) checkUse(file string, now time.Time) error {
 // loginFlags say how an invited region gets its Kafka login.
 type loginFlags struct {
 	kafkacmd.Flags `set:"replicas=3"`
+	offlineFlag
 
 	Make               bool   `help:"Create each region's Kafka user, inbox, ACLs and quota."`
 	AdminUser          string `placeholder:"NAME" help:"With --make, a Kafka user who can create topics and ACLs."`
@@ -265,9 +266,9 @@ func (f *loginFlags) provide(
 		return errors.Join(p.PrintPair("# Create the Kafka user %s (%s) with this password, and then run:",
 			"# 请 Kafka 管理员用该密码创建用户 %s（%s），然后执行：", login.User, login.Mechanism),
 			kafkacmd.PrintScript(p, needs.Script(a.invitation.Kafka.Brokers)))
-	case !f.Make && login.User == "":
-		return p.PrintPair("warning: %s gets no Kafka login and no inbox. Repeat this command with --make or "+
-			"--region-password-file", "警告：%s 未获得 Kafka 登录信息和收件箱。请加上 --make 或 --region-password-file 重新执行",
+	case !f.Make && login.User == "" && !f.Offline:
+		return cli.RefuseWith("%s would get no Kafka login and no inbox: add --make or --region-password-file, or --offline "+
+			"if it gets both elsewhere", "%s 不会获得 Kafka 登录信息和收件箱：请加上 --make 或 --region-password-file；如另行提供，请加 --offline",
 			login.Region)
 	case !f.Make:
 		return nil

@@ -1,13 +1,14 @@
 package authority
 
-// This file stores the Kafka flags in the authority's folder. That needs --remember, because a script may rely on a
-// command without --brokers to leave Kafka alone.
+// This file stores the Kafka flags in the authority's folder.
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -32,7 +33,7 @@ var rememberedFlags = []string{
 
 // offlineFlag belongs to the commands that also work without Kafka.
 type offlineFlag struct {
-	Offline bool `help:"Do not use the Kafka settings that the folder remembers."`
+	Offline bool `help:"Work without Kafka. You exchange files with the regions yourself."`
 }
 
 // recallKafka fills in the flags that the command line lacks. With --brokers it fills in none, so that a remembered
@@ -56,26 +57,23 @@ func (o OfficeFolder) recallKafka(line *kong.Context) error {
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	return errors.Join(err, cli.RefuseWith("%s is unusable: repeat gateway office needs with all Kafka flags and "+
-		"--remember", "%s 不可用：请加上全部 Kafka 选项和 --remember，重新执行 gateway office needs", o.Path(kafkaName)))
+	return errors.Join(err, cli.RefuseWith("%s is unusable: repeat gateway office needs with all Kafka flags",
+		"%s 不可用：请加上全部 Kafka 选项，重新执行 gateway office needs", o.Path(kafkaName)))
 }
 
 type officeNeeds struct {
 	OfficeFolder
 	kafkacmd.OfficeNeeds
-
-	Remember bool `help:"Store the Kafka flags in the folder for later office commands. No password is stored."`
 }
 
-// Run remembers the flags only after a success.
+// Run remembers the flags after a success. With --brokers, it forgets all earlier ones.
 func (c *officeNeeds) Run(ctx context.Context, p *cli.Program, line *kong.Context) error {
-	if !c.Remember {
-		if err := c.recallKafka(line); err != nil {
-			return err
-		}
-		return c.OfficeNeeds.Run(ctx, p)
+	stored := map[string]any{}
+	if len(c.Brokers) == 0 {
+		earlier, _ := cli.ParseFile(c.Path(kafkaName), config.FileMax, mail.ParseMailed[map[string]any])
+		maps.Copy(stored, earlier) // recallKafka reports an unusable file.
 	}
-	err := c.requireOffice()
+	err := cmp.Or(c.requireOffice(), c.recallKafka(line))
 	for _, path := range []*string{&c.BrokerCA, &c.BrokerCert, &c.BrokerKey, &c.PasswordFile, &c.AdminPasswordFile} {
 		if err == nil && *path != "" {
 			if _, err = os.Stat(*path); err == nil { // It may be the password itself, typed by mistake.
@@ -86,7 +84,6 @@ func (c *officeNeeds) Run(ctx context.Context, p *cli.Program, line *kong.Contex
 	if err != nil {
 		return err
 	}
-	stored := map[string]any{}
 	for _, f := range line.Flags() {
 		if slices.Contains(rememberedFlags, f.Name) && !f.Target.IsZero() {
 			stored[f.Name] = f.Target.Interface()

@@ -33,10 +33,10 @@ func (c *officePublish) Run(ctx context.Context, p *cli.Program, line *kong.Cont
 	if err := cmp.Or(c.requireOffice(), c.recallKafka(line)); err != nil {
 		return err
 	}
-	if c.lacksKafka() {
-		p.Warn("warning: without Kafka settings, NO REGION RECEIVES this version. Repeat this command with --brokers, or " +
-			"after gateway office needs --remember / 警告：没有 Kafka 设置，各统筹区不会收到此版本。请加 --brokers 重新执行，" +
-			"或先执行 gateway office needs --remember\n")
+	if len(c.Brokers) == 0 && !c.Offline {
+		return cli.RefuseWith("no region would receive this version, because the folder has no Kafka settings: run gateway "+
+			"office needs with them. To deliver the file yourself, add --offline",
+			"文件夹中没有 Kafka 设置，各统筹区不会收到此版本：请带上这些设置执行 gateway office needs。如自行分发文件，请加 --offline")
 	}
 	roots, err := c.readRoots()
 	if err != nil {
@@ -68,8 +68,6 @@ func (c *officePublish) Run(ctx context.Context, p *cli.Program, line *kong.Cont
 	}
 	return errors.Join(os.Remove(c.Path(draftName)), os.Remove(c.Path(signedName)))
 }
-
-func (c *officePublish) lacksKafka() bool { return len(c.Brokers) == 0 && !c.Offline }
 
 // finish writes the files that follow from the published version.
 func (c *officePublish) finish(p *cli.Program, roots federation.Roots, isNew bool) error {
@@ -151,10 +149,6 @@ func (c *officePublish) checkDraft(p *cli.Program, roots federation.Roots) error
 		return err
 	}
 	if r.live.Digest() == d.Digest() { // An interrupted run has passed the other checks.
-		if c.lacksKafka() {
-			return cli.RefuseWith("the last publication has failed: add --brokers, or --offline to deliver the file yourself",
-				"上次发布未成功：请加 --brokers；如自行分发文件，请加 --offline")
-		}
 		return nil
 	}
 	before, after := r.live.Data(), d.Data()

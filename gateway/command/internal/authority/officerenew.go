@@ -59,10 +59,8 @@ func (c *officeRenew) Run(ctx context.Context, p *cli.Program, line *kong.Contex
 			"第 %d 版尚未发布完毕：请先执行 gateway office publish", d.Version)
 	}
 	var unread error
-	if len(c.Brokers) > 0 {
+	if len(c.Brokers) > 0 || !c.Offline && !c.isManual() {
 		unread = r.collect(ctx, p, c.Flags, d.Members)
-	} else if !c.isManual() {
-		p.Warn("warning: without --brokers, no new requests or vetoes are read / 警告：未指定 --brokers，不会读取新的申请和否决\n")
 	}
 	r.paused = unread != nil
 	if r.room, err = root.RoomForRotations(d); err == nil && p.IsAttended() { // A script sees only the result.

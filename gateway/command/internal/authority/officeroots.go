@@ -35,12 +35,32 @@ func readRootKey(path string) (federation.RootKey, error) {
 	if err != nil {
 		return federation.RootKey{}, err
 	}
-	roots, err := ParseRoots(append(encodeRoots(federation.Roots{Threshold: 1}), half...))
+	roots, err := cli.ParseRoots(append(encodeRoots(federation.Roots{Threshold: 1}), half...))
 	if err != nil || len(roots.Keys) != 1 {
 		return federation.RootKey{}, cli.RefuseWith("%s is not a file from gateway office key --out: check its name",
 			"%s 不是 gateway office key --out 生成的文件：请核对文件名", path)
 	}
 	return roots.Keys[0], nil
+}
+
+// rootFingerprints confirms the files of new root keys, which anybody on their way could have replaced.
+type rootFingerprints struct {
+	Fingerprint []string `placeholder:"FP" help:"Fingerprints that the holders read to you, in the same order. Or prompt."`
+}
+
+func (f rootFingerprints) readConfirmed(p *cli.Program, files []string) ([]federation.RootKey, error) {
+	keys := make([]federation.RootKey, len(files))
+	for i, file := range files {
+		var err error
+		if keys[i], err = readRootKey(file); err == nil {
+			typed := f.Fingerprint[min(i, len(f.Fingerprint)):]
+			err = confirmFingerprint(p, file, papers.Fingerprint(emm.New(), keys[i].Public), typed)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return keys, nil
 }
 
 // publishedRootsPath is the copy of roots.yaml that shows whether somebody has edited that file.
@@ -50,7 +70,7 @@ func (o OfficeFolder) publishedRootsPath() string {
 
 // readRoots returns the root keys of the current version. It rejects a roots.yaml that was edited by hand.
 func (o OfficeFolder) readRoots() (federation.Roots, error) {
-	roots, err := cli.ParseFile(o.Path(mail.RootsName), config.FileMax, ParseRoots)
+	roots, err := cli.ParseFile(o.Path(mail.RootsName), config.FileMax, cli.ParseRoots)
 	if err != nil || o.PreviousFile() == "" {
 		return roots, err
 	}
@@ -63,7 +83,7 @@ func (o OfficeFolder) readRoots() (federation.Roots, error) {
 	if chain.IsTrusted(s, roots) {
 		return chain[len(chain)-1].Roots, nil
 	}
-	published, err := cli.ParseFile(o.publishedRootsPath(), config.FileMax, ParseRoots)
+	published, err := cli.ParseFile(o.publishedRootsPath(), config.FileMax, cli.ParseRoots)
 	switch {
 	case errors.Is(err, fs.ErrNotExist): // an earlier release has published the current version
 		if _, err = federation.ReadDirectory(s, roots, d.Signed(), nil); err == nil {
@@ -88,6 +108,7 @@ func (o OfficeFolder) writePublishedRoots(roots federation.Roots) error {
 
 type officeRoots struct {
 	OfficeFolder
+	rootFingerprints
 
 	Remove    []string `placeholder:"ID" help:"Root keys to remove, as IDs or as files from gateway office key."`
 	Add       []string `placeholder:"FILE" help:"Root keys to add, from gateway office key."`
@@ -115,7 +136,7 @@ func (c *officeRoots) Run(p *cli.Program) error {
 	if len(chain) > 0 {
 		next = chain[len(chain)-1].Roots
 	}
-	if next, err = c.change(current, next); err != nil {
+	if next, err = c.change(p, current, next); err != nil {
 		return err
 	}
 	var waiting []root.Line
@@ -132,7 +153,7 @@ func (c *officeRoots) Run(p *cli.Program) error {
 	return errors.Join(c.audit(p, event), printLines(p, waiting))
 }
 
-func (c *officeRoots) change(current, next federation.Roots) (federation.Roots, error) {
+func (c *officeRoots) change(p *cli.Program, current, next federation.Roots) (federation.Roots, error) {
 	next = federation.Roots{Keys: slices.Clone(next.Keys), Threshold: cmp.Or(c.Threshold, next.Threshold)}
 	for _, id := range c.Remove {
 		if key, err := readRootKey(id); err == nil {
@@ -144,11 +165,11 @@ func (c *officeRoots) change(current, next federation.Roots) (federation.Roots, 
 		}
 		next.Keys = slices.DeleteFunc(next.Keys, isNamed)
 	}
-	for _, file := range c.Add {
-		key, err := readRootKey(file)
-		if err != nil {
-			return next, err
-		}
+	added, err := c.readConfirmed(p, c.Add)
+	if err != nil {
+		return next, err
+	}
+	for _, key := range added {
 		if !next.Has(key) {
 			next.Keys = append(next.Keys, key)
 		}

@@ -66,7 +66,7 @@ func (c *officeStatus) Run(ctx context.Context, p *cli.Program, line *kong.Conte
 		return err
 	}
 	out := &officeReport{p: p}
-	if len(c.Brokers) > 0 {
+	if len(c.Brokers) > 0 || !c.Offline {
 		if err = r.collect(ctx, p, c.Flags, d.Members); err != nil {
 			out.add("inbox", finding.Fail("the reports cannot be read", "无法读取报告").Show(p.Out.Translate(err)))
 		}
@@ -91,7 +91,7 @@ func (c *officeStatus) Run(ctx context.Context, p *cli.Program, line *kong.Conte
 		out.add("directory", judgeOfficeEnds(r.live, r.now)...)
 		out.add("keys", judgeKeyEnds(r.live.Members(), r.now)...)
 		err = cmp.Or(err, r.reportRenewals(out, d))
-		out.add("members", r.judgeMembers(c.Offline)...)
+		out.add("members", r.judgeMembers()...)
 	}
 	if err = cmp.Or(err, out.err); err == nil && out.failed {
 		return cli.RefuseWith("the items marked FAIL need action now", "标有 FAIL 的事项须立即处理")
@@ -203,7 +203,7 @@ func isBeforeSupported(report papers.Report) bool { return report.Effects < ledg
 
 // judgeMembers groups the members by what they last reported. It names every member that may run a release before
 // 0.6.0, however many there are. That includes a closed one with keys, because it still completes its payments.
-func (r *renewals) judgeMembers(isOffline bool) []finding.Finding {
+func (r *renewals) judgeMembers() []finding.Finding {
 	var all []finding.Finding
 	var old, silent, behind, manual []string
 	releases := map[string][]string{}
@@ -245,13 +245,8 @@ func (r *renewals) judgeMembers(isOffline bool) []finding.Finding {
 	warn(behind, finding.Warn("the upgrade is not finished", "尚未完成升级"))
 	warn(manual, finding.Warn("upkeep is off, so keys are not renewed automatically", "未开启自动维护，不会自动换发密钥"))
 	if r.now.Sub(r.store.Read) > silentAfter {
-		unread := finding.Warn("the reports were not read recently", "近期未读取报告").
-			Fix("Repeat this command with the Kafka flags, or with --offline if you do not use Kafka.",
-				"请加上 Kafka 选项重新执行；不使用 Kafka 的，请加 --offline。")
-		if !isOffline && !r.store.Read.IsZero() { // A veto may be waiting.
-			unread.Verdict = finding.Failed
-		}
-		all = append(all, unread)
+		all = append(all, finding.Warn("the reports were not read recently", "近期未读取报告").
+			Fix("Repeat this command with Kafka.", "请连接 Kafka 后重新执行。"))
 	}
 	return all
 }

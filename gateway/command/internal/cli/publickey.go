@@ -1,9 +1,12 @@
 package cli
 
-// This file reads a public key that a person has typed or pasted.
+// This file reads public keys that a person has typed, pasted or copied.
 
 import (
+	"bytes"
 	"encoding/base64"
+
+	"go.yaml.in/yaml/v3"
 
 	"gongji/federation"
 	"gongji/gateway/config"
@@ -20,12 +23,25 @@ func ParsePublicKey(source, text string) ([]byte, error) {
 	return public, nil
 }
 
-// TrustRoots checks the keys of a roots file, and returns them as directories are checked with them.
-func TrustRoots(threshold int, roots []config.Root) (federation.Roots, error) {
-	for _, root := range roots {
+// ParseRoots reads the authority's roots.yaml, which has threshold and roots as in a node's configuration.
+func ParseRoots(text []byte) (federation.Roots, error) {
+	var file struct {
+		Threshold float64       `yaml:"threshold"` // the decoder would round a fraction down for an int
+		Roots     []config.Root `yaml:"roots"`
+	}
+	d := yaml.NewDecoder(bytes.NewReader(text))
+	d.KnownFields(true)
+	if err := d.Decode(&file); err != nil {
+		return federation.Roots{}, err
+	}
+	if file.Threshold < 1 || float64(int(file.Threshold)) != file.Threshold {
+		return federation.Roots{}, RefuseWith("threshold must be a whole number above 0: use the federation authority's file",
+			"threshold 必须是正整数：请使用联盟办公室的文件")
+	}
+	for _, root := range file.Roots {
 		if _, err := ParsePublicKey(root.ID, root.Public); err != nil {
 			return federation.Roots{}, err
 		}
 	}
-	return config.Directory{Threshold: threshold, Roots: roots}.TrustedRoots()
+	return config.Directory{Threshold: int(file.Threshold), Roots: file.Roots}.TrustedRoots()
 }

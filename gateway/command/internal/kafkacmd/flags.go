@@ -54,7 +54,7 @@ func (f *Flags) ShowNodesBrokers(p *cli.Program) {
 func (f *Flags) CheckBrokers() error {
 	if len(f.Brokers) == 0 {
 		return cli.UsageErrorf("specify the Kafka brokers with --brokers, or store them with gateway office needs " +
-			"--remember / 请用 --brokers 指定 Kafka 地址，或用 gateway office needs --remember 保存")
+			"/ 请用 --brokers 指定 Kafka 地址，或用 gateway office needs 保存")
 	}
 	for i, address := range f.Brokers {
 		f.Brokers[i] = strings.TrimSpace(address)
@@ -94,8 +94,9 @@ func describeTrouble(t *kafkabus.Trouble) error {
 		return cli.RefuseWith("no Kafka broker responds at %s, because a host name cannot be resolved: check it, DNS and "+
 			"the brokers' advertised.listeners", "Kafka（%s）无响应，因为无法解析主机名：请检查主机名、DNS 和 advertised.listeners", names)
 	case errors.Is(t, syscall.ECONNREFUSED):
-		return cli.RefuseWith("no Kafka broker responds at %s, because the port is closed: check its number, and start "+
-			"the brokers", "Kafka（%s）无响应，因为端口未开放：请核对端口号，并启动 Kafka", names)
+		return cli.RefuseWith("no Kafka broker responds at %s, because the port is closed: check its number and the "+
+			"brokers' advertised.listeners, and start the brokers",
+			"Kafka（%s）无响应，因为端口未开放：请核对端口号和 Broker 的 advertised.listeners，并启动 Kafka", names)
 	case failed != nil && failed.Timeout():
 		return cli.RefuseWith("no Kafka broker responds at %s in time: check the firewall, and that this port belongs to "+
 			"Kafka", "Kafka（%s）未在时限内响应：请检查防火墙，并确认该端口属于 Kafka", names)
