@@ -113,7 +113,60 @@ func clearingChanges(before, after *federation.DirectoryData) []Line {
 			out = append(out, line("%s: FURTHER BANK ACCOUNTS CHANGED from %q to %q", "%s：其他银行账户由 %q 改为 %q", m.Code, from, to))
 		}
 	}
+	for _, s := range listNewlyShared(before, after) {
+		out = append(out, line("%s and %s SHARE THE BANK ACCOUNT %q", "%s 与 %s 共用银行账号 %q", s.first, s.second, s.number))
+	}
 	return out
+}
+
+// sharedAccount is a bank account that two members list.
+type sharedAccount struct {
+	first, second federation.Region
+	number        string
+}
+
+// listNewlyShared pairs each member that has gained an account with one other member that lists it.
+func listNewlyShared(before, after *federation.DirectoryData) []sharedAccount {
+	had, has := listAccountOwners(before), listAccountOwners(after)
+	var out []sharedAccount
+	for _, number := range slices.Sorted(maps.Keys(has)) {
+		owners := has[number]
+		first := owners[max(0, slices.IndexFunc(owners, func(code federation.Region) bool {
+			return slices.Contains(had[number], code)
+		}))]
+		for _, code := range owners {
+			if code != first && !slices.Contains(had[number], code) {
+				out = append(out, sharedAccount{first, code, number})
+			}
+		}
+	}
+	return out
+}
+
+func listAccountOwners(d *federation.DirectoryData) map[string][]federation.Region {
+	owners := map[string][]federation.Region{}
+	for _, m := range d.Members {
+		for _, number := range m.BankAccountNumbers() {
+			owners[number] = append(owners[number], m.Code)
+		}
+	}
+	return owners
+}
+
+// KeepAccountsApart changes a draft. Unless mayShare is set, it returns ErrDraft if a member has gained another
+// member's bank account. The caller must then discard the draft.
+func KeepAccountsApart(d *federation.DirectoryData, mayShare bool, change func() error) error {
+	before := cloneData(*d)
+	if err := change(); err != nil || mayShare {
+		return err
+	}
+	if shared := listNewlyShared(&before, d); len(shared) > 0 {
+		return refuse("%s and %s would have the same bank account %q; have it corrected, or add --shared-account if "+
+			"both regions confirm that they share it",
+			"%s 与 %s 的银行账号同为 %q；请更正，如两地均确认共用该账户，请加 --shared-account",
+			shared[0].first, shared[0].second, shared[0].number)
+	}
+	return nil
 }
 
 func centerChanges(old, now roles) []Line {

@@ -34,6 +34,10 @@ func TestClearingRolesFromDraftToSignature(t *testing.T) {
 	sign := o.signLine("v2.json", "a", "v2.signed", " --previous @v1.signed")
 	expect(`BANK ACCOUNT CHANGED from "990011"`, "alias 310000 --bank-account 990022"+holder+next, sign)
 	expect(`from ["770011" "880011"] to ["880011"]`, "alias 310000 --remove-account 770011"+next, sign)
+	o.mustRefuse("alias 110000 --bank-account 9900-22"+holder+next,
+		"alias 110000 --bank-account 660011 --add-account 880011"+holder+next)
+	expect(`310000 and 110000 SHARE THE BANK ACCOUNT "880011"`,
+		"alias 110000 --shared-account --bank-account 880011"+holder+next, sign)
 	expect("310000 is the SUCCESSOR of 110000", "close-region 110000 --successor 310000"+next, sign)
 	o.mustRefuse("resume 110000" + next)
 

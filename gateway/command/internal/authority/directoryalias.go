@@ -10,9 +10,14 @@ import (
 	"gongji/gateway/command/internal/cli"
 )
 
+type sharedAccountFlag struct {
+	SharedAccount bool `help:"Confirm that the region uses the same bank account as another member."`
+}
+
 type dirAlias struct {
 	dirRegion
 	OfficeFolder
+	sharedAccountFlag
 
 	Add    []string `placeholder:"CODE" help:"District codes, patterns such as 5101** and 51****, or clearing:NN."`
 	Remove []string `placeholder:"CODE" help:"Aliases to remove."`
@@ -57,10 +62,12 @@ func (c *dirAlias) Run(p *cli.Program) error {
 		if c.Subject != "" {
 			err = cmp.Or(err, c.addSubject(p, d))
 		}
-		if hasAccount {
-			err = cmp.Or(err, root.SetBankAccount(d, code, account))
-		}
-		return cmp.Or(err, root.ChangeFurtherAccounts(d, code, c.AddAccount, c.RemoveAccount))
+		return root.KeepAccountsApart(d, c.SharedAccount, func() error {
+			if hasAccount {
+				err = cmp.Or(err, root.SetBankAccount(d, code, account))
+			}
+			return cmp.Or(err, root.ChangeFurtherAccounts(d, code, c.AddAccount, c.RemoveAccount))
+		})
 	})
 }
 

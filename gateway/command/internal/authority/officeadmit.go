@@ -34,6 +34,7 @@ type officeAdmit struct {
 	Pilot       bool     `help:"Add the regions as pilots, not as open."`
 	Protocol    uint16   `help:"5: inbox. 1: pair topics. Default: 5 if region and federation allow it."`
 
+	sharedAccountFlag
 	loginFlags
 }
 
@@ -249,7 +250,7 @@ func (c *officeAdmit) addMembers(p *cli.Program, d *federation.DirectoryData, al
 		listed, _ := findMember(d.Members, a.member.Code)
 		if bank := a.request.Bank; err == nil && bank != (federation.BankAccount{}) && bank != listed.BankAccount() &&
 			(isNew || a.earlier.Request != a.fingerprint) {
-			err = root.SetBankAccount(d, listed.Code, bank)
+			err = root.KeepAccountsApart(d, c.SharedAccount, func() error { return root.SetBankAccount(d, listed.Code, bank) })
 		}
 		if err != nil {
 			return err
