@@ -66,7 +66,7 @@ func (e *opEnroll) Run(ctx context.Context, p *cli.Program) error {
 		return err
 	}
 	return errors.Join(p.Print("%s: send this file to the security officers, or to a new region's engineer\n", e.Out),
-		p.ShowFingerprint(e.Out, papers.Fingerprint(emm.New(), card.Public)))
+		p.ShowFingerprint(e.Out, papers.Fingerprint(emm.New(), card.Identity(emm.New().Sum))))
 }
 
 func ensureKey(ring *keyfile.Ring, use crypto.Use) (crypto.Public, error) {
@@ -91,6 +91,7 @@ func (e *opEnroll) newCard(ctx context.Context, own cli.PersonalKeys, word []byt
 	}
 	salt := make([]byte, operator.SaltSize)
 	_, _ = rand.Read(salt) // never fails: crypto/rand ends the program instead
+	copy(salt, operator.SaltMark)
 	card.Registration, err = enroll(emm.New(), e.Name, own.Public(), word, salt, func(m []byte) ([]byte, error) {
 		return own.Sign(ctx, m)
 	})

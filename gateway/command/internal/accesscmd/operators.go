@@ -79,6 +79,9 @@ func (a *opAdd) Run(ctx context.Context, p *cli.Program) error {
 	in := admin.Enrollment{Registration: card.Registration, Role: operator.Role(a.Role)}
 	if in.Role == operator.RoleSecurity {
 		in.Recovery = card.Recovery
+	} else if card.Recovery != nil && card.Digest(emm.New().Sum) != nil { // The approver would see another fingerprint.
+		return cli.RefuseWith("%s is a security officer's card: for another role, its owner must enroll without --officer",
+			"%s 是安全管理员的登记文件：担任其他角色时，请本人不加 --officer 重新登记", a.File)
 	}
 	if len(card.Certificate) > 0 {
 		if err = a.addCertificate(ctx, p, &card, &in); err != nil {
@@ -86,7 +89,7 @@ func (a *opAdd) Run(ctx context.Context, p *cli.Program) error {
 		}
 	}
 	p.Warn("Fingerprint, to compare with the card's owner / 登记文件的指纹，请与本人核对: %s\n",
-		papers.Fingerprint(emm.New(), card.Public))
+		papers.Fingerprint(emm.New(), card.Identity(emm.New().Sum)))
 	if err = confirmFingerprint(ctx, p); err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ import (
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/fsm/leader"
-	"gongji/gateway/internal/ops/approval"
+	"gongji/gateway/internal/support/textfile"
 	"gongji/internal/bilingual"
 )
 
@@ -74,7 +74,7 @@ func (c *regionApprove) Run(ctx context.Context, p *cli.Program) error {
 		return err
 	}
 	if plan.Restore == nil { // A restore may be a practice, or may still be rejected.
-		err = followPlan(p, who.Profile, url, plan)
+		err = followPlan(p, who.Profile, url, filepath.Dir(profile.Key), plan)
 	} else if progress.Waiting.EN == "" {
 		progress.Waiting = bilingual.Format(
 			"The first node now checks the backup and restores it. Run gateway status there to see the result.",
@@ -206,8 +206,8 @@ func addShare(plan *setup.Plan, a *setup.Approval, public []byte, unwrap papers.
 }
 
 // followPlan points a profile to the node whose fingerprint its owner has just checked, and stores the region's CA
-// and its other nodes.
-func followPlan(p *cli.Program, name, admin string, plan *setup.Plan) error {
+// and its other nodes. It also saves the CA in the folder home, for the officer to pass on.
+func followPlan(p *cli.Program, name, admin, home string, plan *setup.Plan) error {
 	file := filepath.Join(filepath.Dir(p.ProfilePath()), name+"-ca.crt")
 	if err := cli.ReplaceFile(file, plan.CA, cli.PublicMode); err != nil {
 		return err
@@ -217,7 +217,22 @@ func followPlan(p *cli.Program, name, admin string, plan *setup.Plan) error {
 		nodes = append(nodes, "https://"+n.Reach().Admin)
 	}
 	return errors.Join(p.ChangeProfile(name, func(c *cli.Connection) { c.Admin, c.CA = admin, file }),
-		p.RememberNodes(name, admin, plan.Region, nodes))
+		p.RememberNodes(name, admin, plan.Region, nodes),
+		p.PrintPair("%s: give this certificate to the other staff, as their ca.crt",
+			"%s：请将此证书交给其他工作人员，作为他们的 ca.crt", cmp.Or(saveCA(home, plan.CA), file)))
+}
+
+// saveCA returns the path of a folder's ca.crt, or nothing if that file cannot have this CA. It replaces no other CA,
+// because another profile may depend on it.
+func saveCA(folder string, ca []byte) string {
+	file := filepath.Join(folder, cli.NodesCA+".crt")
+	if cli.IsMissing(file) && cli.ReplaceFile(file, ca, cli.PublicMode) == nil {
+		return file
+	}
+	if saved, err := textfile.Read(file, textfile.SmallMax); err == nil && bytes.Equal(saved, ca) {
+		return file
+	}
+	return ""
 }
 
 // describePlan omits the fingerprints that the approver must get from other people.
@@ -233,20 +248,13 @@ func describePlan(v cli.Voice, p *setup.Plan, request []byte) [][]string {
 		return append(rows, describeRestore(v, p, r)...)
 	}
 	for _, who := range p.People {
-		rows = append(rows, []string{
-			v.Text("staff / 人员"), who.Name, string(who.Role), papers.Fingerprint(emm.New(), who.Public),
-		})
+		rows = append(rows, []string{v.Text("staff / 人员"), who.Name, string(who.Role), who.Fingerprint(emm.New())})
 	}
 	for _, x := range p.Platforms {
 		rows = append(rows, []string{v.Text("platform / 平台"), x.Name, strings.Join(x.Roles, ","), x.Fingerprint})
 		if len(x.Institutions) > 0 {
 			rows = append(rows, []string{"", v.Text("institutions / 机构") + ": " + strings.Join(x.Institutions, ",")})
 		}
-		rows = append(rows, v.ExplainWords("", approval.WarnOfKey(x.Roles, x.Roles, x.Institutions)...)...)
-	}
-	if !p.ApprovesImports {
-		rows = append(rows, []string{"!", v.Text("Without approve_imports, one operator can import balances, rules and " +
-			"institutions. / 未设置 approve_imports：一名操作员即可导入余额、规则和定点机构。")})
 	}
 	return append(rows, []string{v.Text("core / 核心系统"), p.Core}, []string{v.Text("backup / 备份"), p.Backup},
 		[]string{v.Text("request / 申请"), p.Request}, []string{v.Text("bank account / 银行账户"), describeBank(v, p, request)})

@@ -43,7 +43,8 @@ type Plan struct {
 	Files      string     `json:"files,omitempty"`   // digest of the configuration and its files
 	Content    []byte     `json:"content,omitempty"` // digest of the Content
 
-	ApprovesImports bool `json:"approves_imports,omitempty"` // operators.approve_imports
+	// ApprovesImports has no effect, but the digest of a stored plan of release 0.6.0 covers it.
+	ApprovesImports bool `json:"approves_imports,omitempty"`
 
 	Restore *Restore     `json:"restore,omitempty"`
 	Holders []kit.Holder `json:"holders,omitempty"` // of the recovery keys that open the backup
@@ -55,6 +56,12 @@ type Person struct {
 	Role     operator.Role `json:"role"`
 	Public   []byte        `json:"public"`
 	Recovery []byte        `json:"recovery,omitempty"`
+	Card     []byte        `json:"card,omitempty"` // operator.Card.Digest
+}
+
+// Fingerprint is the one that the person saw at the enrollment.
+func (p Person) Fingerprint(d crypto.Digester) string {
+	return papers.Fingerprint(d, slices.Concat(p.Public, p.Card))
 }
 
 // Platform is one of the first platforms.

@@ -1,10 +1,23 @@
 package operator
 
-// This file has a security officer's recovery key. Two recovery keys open the region's keys in its backup.
+// This file has an operator's card, and a security officer's recovery key. Two recovery keys open the region's keys in
+// its backup.
 
-import "gongji/crypto"
+import (
+	"bytes"
+	"slices"
 
-const recoveryTag = "gongji recovery key 1\n"
+	"gongji/crypto"
+)
+
+const (
+	recoveryTag = "gongji recovery key 1\n"
+	cardTag     = "gongji operator card 1\n"
+)
+
+// SaltMark begins the salt of a card whose fingerprint covers the whole card. The owner of a card without it has noted
+// the fingerprint of the key alone. Unlike a new field, the salt is signed and stored by every release.
+const SaltMark = "card"
 
 // RecoveryKey is a public encryption key, signed with the login key of its holder.
 type RecoveryKey struct {
@@ -18,6 +31,25 @@ type Card struct {
 
 	Recovery    *RecoveryKey `json:"recovery,omitempty"`
 	Certificate []byte       `json:"certificate,omitempty"` // of a token, in DER
+}
+
+// Digest covers the registration and the recovery key. It omits a token's certificate, which its CA has signed for the
+// same key, and which the region does not keep. It is empty for a card without SaltMark.
+func (c *Card) Digest(sum func(...[]byte) [crypto.HashSize]byte) []byte {
+	if !bytes.HasPrefix(c.Salt, []byte(SaltMark)) {
+		return nil
+	}
+	var recovery []byte
+	if c.Recovery != nil {
+		recovery = c.Recovery.Public
+	}
+	digest := sum(joinParts([]byte(cardTag), c.Message(), recovery))
+	return digest[:]
+}
+
+// Identity returns the content of the card's fingerprint, which is the key followed by the Digest.
+func (c *Card) Identity(sum func(...[]byte) [crypto.HashSize]byte) []byte {
+	return slices.Concat(c.Public, c.Digest(sum))
 }
 
 // RecoveryMessage is what an officer's login key signs for a recovery key.

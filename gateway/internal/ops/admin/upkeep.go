@@ -168,7 +168,8 @@ func (s *Server) checkCA(ca tlsca.CA, file string) error {
 	return nil
 }
 
-// checkRecoveryKey returns the recovery key to store with an operator. Only a region with upkeep stores one.
+// checkRecoveryKey returns the recovery key for an operator's command. Only a region with upkeep stores it, but the
+// fingerprint that the approver compares always covers it.
 func (s *Server) checkRecoveryKey(ctx context.Context, in *admin.Enrollment) ([]byte, error) {
 	if in.Recovery == nil {
 		return nil, nil
@@ -183,10 +184,7 @@ func (s *Server) checkRecoveryKey(ctx context.Context, in *admin.Enrollment) ([]
 				"gateway operators enroll --officer.",
 			"恢复密钥未由本人签名，或已属于他人。请用 gateway operators enroll --officer 重新生成登记卡。")
 	}
-	if u == nil {
-		return nil, err
-	}
-	return in.Recovery.Public, nil
+	return in.Recovery.Public, err
 }
 
 func (s *Server) requireUpkeep(q *http.Request) (*access.UpkeepRecord, error) {

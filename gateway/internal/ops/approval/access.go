@@ -43,14 +43,16 @@ func (r Reader) summarizeOperator(c *access.PutOperator) (*admin.ActSummary, err
 	old, err := r.View.Operator(name)
 	s := newSummary(say("give %s the role %s", "授予 %s %s角色", name, nameRole(c.Role)), warnOfOperator(),
 		describeOperatorChanges(old, c)...)
-	if len(c.Recovery) > 0 {
+	upkeep, unread := r.View.Upkeep()
+	if len(c.Recovery) > 0 && upkeep != nil {
 		addFact(s, "The operator's recovery key, together with one other, opens all keys in the backup.",
 			"该人员的恢复密钥与另一把恢复密钥合用，可以打开备份中的全部密钥。")
 	}
+	card := operator.Card{Registration: c.Registration, Recovery: &operator.RecoveryKey{Public: c.Recovery}}
 	s.Facts = append(s.Facts, describeKey(c.Registration.Public),
 		say("Fingerprint, to compare with the card's owner: %s", "登记文件的指纹，请与本人核对：%s",
-			papers.FormatFingerprint(r.Hash(c.Registration.Public))))
-	return s, err
+			papers.FormatFingerprint(r.Hash(card.Identity(r.Hash)))))
+	return s, cmp.Or(err, unread)
 }
 
 func describeOperatorChanges(old *access.OperatorRecord, c *access.PutOperator) []admin.Words {
