@@ -101,9 +101,10 @@ func (f *federation) setUpRegion(r *region, settings string) {
 	invitation := find(f.t, fingerprintOf, f.run("", localize(f.example("office invite"))))
 	f.run("", localize("mkdir -p backup/110000 110000; cd 110000; gateway platforms request hospital")+
 		"; gateway platforms request app")
-	text := fill(f.t, f.example("invitation:"), "bj1=bj1.example, bj2=bj2.example, bj3=bj3.example", listNodes(r.nodes),
+	text := fill(f.t, f.describeRegion()+"safe_passphrase_file: safe.phrase\n",
+		"bj1=bj1.example, bj2=bj2.example, bj3=bj3.example", listNodes(r.nodes),
 		", zhou.card", "", // The procedures must also work with two officers. A country has all three.
-		"prompt", "safe.phrase", "/media/usb/", "", "/backup", "backup",
+		"/media/usb/", "", "/backup", "backup",
 		"hospital.request", "110000/hospital/hospital.request", "app.request", "110000/app/app.request")
 	text = regexp.MustCompile(`(?m)^(sites|core|core_owner|rules|institutions):.*\n`).ReplaceAllString(text, "")
 	text = regexp.MustCompile(`(\w+)\.card`).ReplaceAllString(text, "staff/$1/card.json")

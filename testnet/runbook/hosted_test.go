@@ -74,8 +74,8 @@ func (c *country) describeHosted(r *province) {
 	r.prefix = r.code + ".gw" // The staff's profiles then name CODE.gw1.example.
 	c.enroll(r)
 	must(c.t, os.MkdirAll(c.path("backup", r.code), 0o700))
-	text := fill(c.t, r.localize(c.example("invitation:")),
-		"/media/usb", c.path("safe"), "/backup", c.path("backup"), "prompt", "safe.phrase")
+	text := fill(c.t, r.localize(c.describeRegion())+"safe_passphrase_file: safe.phrase\n",
+		"/media/usb", c.path("safe"), "/backup", c.path("backup"))
 	first.write("safe.phrase", safePassphrase)
 	text = regexp.MustCompile(`(?m)^(nodes|sites|core_owner|rules|institutions):.*\n`).ReplaceAllString(text, "")
 	nodes := strings.Split(strings.TrimSuffix(c.hostedLine(r, "nodes:"), "]"), ",")[:len(r.nodes)]

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -69,10 +68,16 @@ func (s *shell) creationScript() string {
 	return readRootsAloud(script.String()+s.example("office init")) + s.example("office needs")
 }
 
-// admissionScript returns the commands of the authority and of both signers.
+// describeRegion returns the guide's region.yaml. It adds the staff, whom the guide enrolls later.
+func (s *shell) describeRegion() string {
+	return s.example("invitation:") +
+		"staff: [{card: gao.card, role: operator}, {card: he.card, role: operator}, {card: shen.card, role: auditor}]\n"
+}
+
+// admissionScript returns the commands of the authority and of both signers, for Beijing alone.
 func (s *shell) admissionScript() string {
-	sign := s.example("office sign")
-	return s.example("office admit") + sign + fill(s.t, sign, "wang", "li") + s.example("office publish")
+	admit, sign := fill(s.t, s.example("office admit"), " 310000.request", ""), s.example("office sign")
+	return admit + sign + fill(s.t, sign, "wang", "li") + s.example("office publish")
 }
 
 func newCountry(t *testing.T) *country {
@@ -200,11 +205,13 @@ func (c *country) enroll(r *province) {
 		line := fill(c.t, c.example("operators enroll"), "chen", who)
 		switch who {
 		case operator:
-			line = fill(c.t, line, " --officer", "")
+			line = c.example("enroll --name " + operator)
 		case secondOperator, auditor:
 			line = fill(c.t, readSection(c.t, "operations/operators.md", "Enroll").command("operators enroll"), operator, who)
+		default: // The first payment needs only the officers.
+			r.commands++
 		}
-		c.step(r, m, line, answers...)
+		m.run(r.localize(line), answers...)
 		if who == "chen" || who == "lin" { // They log in and approve most often.
 			lowerKeyCost(c.t, m.path(who))
 		}
@@ -262,15 +269,10 @@ func (c *country) admit(r *province, folder, printed string) {
 }
 
 func (c *country) handOutCertificates(r *province, folder string) {
-	first := r.nodes[0]
 	for _, who := range []string{operator, secondOperator, auditor} {
-		r.staff[who].receive(first, folder+"ca.crt")
+		r.staff[who].receive(r.staff["chen"], "ca.crt")
 	}
-	for _, platform := range []string{"hospital", "app"} {
-		for _, name := range []string{"ca.crt", "platforms/" + platform + ".crt"} {
-			r.hospital.write(platform+"/"+filepath.Base(name), readFile(c.t, first.path(folder+name)))
-		}
-	}
+	c.giveVendorCertificates(r, folder)
 }
 
 const safePassphrase = "the words in the envelope"
@@ -290,7 +292,7 @@ func (c *country) setUp(r *province, connect func(*province)) {
 	first.write("institutions.csv", institutions.blocks(1)[0])
 	c.step(r, first, institutions.command("--dry-run"))
 	must(c.t, os.MkdirAll(c.path("backup", r.code), 0o700))
-	create := []string{c.example("invitation:"), c.example("region create")}
+	create := []string{c.describeRegion(), c.example("region create")}
 	if r.core.Connection() == "" { // An HTTP core system has no tables of the gateway.
 		create[0] = fill(c.t, create[0], "core_owner: owner.connection   # only with SQL\n", "")
 	}

@@ -18,7 +18,8 @@ import (
 
 // TestGuidesInEnglish (R-37, R-44) runs every command of the guides in a terminal, with the default configuration, on
 // Apache Kafka and PostgreSQL. Each line of output that a guide shows must be printed. The payer's balance in the core
-// system must then agree with what the platforms were told, also after a change of the leaders.
+// system must then agree with what the platforms were told, also after a change of the leaders. The first payment
+// takes at most pilotCommandsMax commands.
 func TestGuidesInEnglish(t *testing.T) { followGuides(t, "en_US.UTF-8", "") }
 
 // TestGuidesInChinese (R-37, R-44) does the same with the Chinese pages and a Chinese terminal.
@@ -37,6 +38,7 @@ type story struct {
 	center         *machine  // of the provincial center's vendor
 	paidOn         time.Time // the day of all payments, in Beijing
 	lostSince      string    // when Beijing's database was backed up
+	commands       int       // of gateway, that all people have typed
 }
 
 // database is a region's core system.
@@ -100,6 +102,8 @@ func (s *story) awaitLastingDay() {
 	s.paidOn = time.Now().In(topology.Beijing())
 }
 
+var gatewayCommand = regexp.MustCompile(`\bgateway [a-z]`)
+
 // step is one run of an example.
 type step struct {
 	on           *machine
@@ -119,6 +123,7 @@ func (s *story) do(x step) string {
 	if x.region != nil {
 		script = x.region.localize(script)
 	}
+	s.commands += len(gatewayCommand.FindAllString(script, -1))
 	var out string
 	try := func() error {
 		var err error
@@ -150,12 +155,13 @@ func (s *story) nameAsInGuide(m *machine, out string) string {
 	return strings.NewReplacer(m.dir, home, s.path("backup"), "/backup", s.path("safe"), "/media/usb").Replace(out)
 }
 
-// doByTwo runs an example that needs an approval, and then the guide's example of the approval.
-func (s *story) doByTwo(x step, second *machine) {
+// doByTwo runs an example that needs an approval, and then the guide's example of the approval. It returns what each
+// person has seen.
+func (s *story) doByTwo(x step, second *machine) (string, string) {
 	s.t.Helper()
 	x.fails = true
 	out := s.do(x)
-	s.do(step{on: second, words: "acts approve", fill: []string{
+	return out, s.do(step{on: second, words: "acts approve", fill: []string{
 		"ACT", find(s.t, `acts approve (\S+)`, out), "DIGEST", find(s.t, `--digest (\w+)`, out),
 	}})
 }
