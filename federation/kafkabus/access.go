@@ -17,6 +17,8 @@ import (
 	"github.com/segmentio/kafka-go/sasl"
 	"github.com/segmentio/kafka-go/sasl/plain"
 	"github.com/segmentio/kafka-go/sasl/scram"
+
+	"gongji/internal/bilingual"
 )
 
 // TLSFiles are PEM files for TLS with the brokers. They are read again for each new connection. The zero value: no TLS.
@@ -132,14 +134,20 @@ func (l Login) newMechanism() (sasl.Mechanism, error) {
 	if password == "" {
 		return nil, fmt.Errorf("%s %w", l.PasswordFile, errEmptyPassword)
 	}
+	algorithm := scram.SHA512
 	switch l.Mechanism {
-	case MechanismSCRAM256:
-		return scram.Mechanism(scram.SHA256, l.User, password) //nolint:wrapcheck // Start wraps it
-	case MechanismSCRAM512:
-		return scram.Mechanism(scram.SHA512, l.User, password) //nolint:wrapcheck // Start wraps it
-	default:
+	case MechanismPlain:
 		return plain.Mechanism{Username: l.User, Password: password}, nil
+	case MechanismSCRAM256:
+		algorithm = scram.SHA256
 	}
+	mechanism, err := scram.Mechanism(algorithm, l.User, password)
+	if err != nil { // A library's error may quote the password.
+		return nil, bilingual.Errorf("%s or the user's name has a character that SCRAM forbids, such as a tab or a "+
+			"second line: write only the password, in UTF-8",
+			"口令文件或用户名含有 SCRAM 不允许的字符，如制表符或第二行：请只写入口令，并使用 UTF-8 编码", l.PasswordFile)
+	}
+	return mechanism, nil
 }
 
 // fileLogin is a sasl.Mechanism that reads its password anew for each connection.

@@ -15,7 +15,7 @@ import (
 	"gongji/internal/loginpace"
 )
 
-// gatesMax limits the brokers whose rejections are remembered.
+// gatesMax limits the brokers whose rejections are remembered, and those that are tried together.
 const gatesMax = 256
 
 // scramPauseMax is short, because the brokers verify SCRAM themselves and lock no account. Behind PLAIN may be LDAP.
@@ -66,10 +66,33 @@ type Attempt struct {
 	Expires time.Time // when the broker's certificate expires; zero without TLS, and after a failure
 }
 
+// ListTroubles returns the troubles of the failed attempts.
+func ListTroubles(attempts []Attempt) Troubles {
+	var troubles Troubles
+	for _, a := range attempts {
+		if a.Trouble != nil {
+			troubles = append(troubles, a.Trouble)
+		}
+	}
+	return troubles
+}
+
 // TryLogins opens and closes a connection to each configured broker, and to at most five that those have named. Open
 // connections prove nothing, because they outlive a changed password, certificate or address.
 func (b *Bus) TryLogins(ctx context.Context) []Attempt {
 	addresses, live := b.transport.roster.list()
+	return b.tryLogins(ctx, addresses, live)
+}
+
+// TryLiveBrokers is TryLogins for every broker in the metadata that Look has read. Look itself needs only one broker,
+// so it misses an advertised address that this machine cannot reach.
+func (b *Bus) TryLiveBrokers(ctx context.Context) []Attempt {
+	_, live := b.transport.roster.list()
+	slices.Sort(live)
+	return b.tryLogins(ctx, live[:min(len(live), gatesMax)], live)
+}
+
+func (b *Bus) tryLogins(ctx context.Context, addresses, live []string) []Attempt {
 	attempts := make([]Attempt, len(addresses))
 	var trying sync.WaitGroup
 	for i, address := range addresses {

@@ -87,8 +87,9 @@ var troubleTexts = map[TroubleKind]troubleText{
 		"Kafka（%s）因配额限制了本统筹区的速率：请 Kafka 管理员提高该用户或客户端的配额",
 	},
 	TroubleBroker: {
-		"no Kafka broker responds at %s: check kafka.brokers or --brokers, the network, and whether the brokers are running",
-		"Kafka（%s）无响应：请检查 kafka.brokers 或 --brokers、网络以及 Kafka 是否在运行",
+		"no Kafka broker responds at %s: check kafka.brokers or --brokers, the brokers' advertised.listeners, the " +
+			"network, and whether the brokers are running",
+		"Kafka（%s）无响应：请检查 kafka.brokers 或 --brokers、Broker 的 advertised.listeners、网络以及 Kafka 是否在运行",
 	},
 }
 

@@ -5,6 +5,7 @@ package command_test
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"strings"
 	"sync/atomic"
@@ -16,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gongji/gateway/command"
+	"gongji/internal/freeport"
 )
 
 // kafkaRegion returns a region's configuration with a login, a directory with one pair of regions, and brokers that
@@ -112,6 +114,29 @@ func TestKafkaCheckNamesSettings(t *testing.T) {
 	r.mustRefuse("kafka check"+flags, "setting: .*gongji.in.110000 .*compression.type=lz4.*compression.type=producer")
 	cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeConfigs}, Err: kerr.TopicAuthorizationFailed, Count: -1})
 	r.must("kafka check"+flags, "Kafka is healthy", "settings of 4 topics.* are unknown.*DescribeConfigs")
+}
+
+// TestChecksLogInToEveryBroker: the configured broker responds, but it advertises an address that is closed.
+func TestChecksLogInToEveryBroker(t *testing.T) {
+	t.Parallel()
+	o, cluster := kafkaRegion(t)
+	r := &trial{t: t, dir: o.dir}
+	r.must("kafka needs --config @gateway.yaml --make --replicas 1 --admin-user admin --admin-password-file @admin")
+	r.must("kafka check --config @gateway.yaml", "Kafka is healthy")
+	closed := freeport.Addr(t)
+	cluster.ControlKey(kmsg.Metadata.Int16(), func(q kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		response := kmsg.NewPtrMetadataResponse()
+		response.Version = q.GetVersion()
+		for id, address := range append(cluster.ListenAddrs(), closed) {
+			at := netip.MustParseAddrPort(address)
+			response.Brokers = append(response.Brokers,
+				kmsg.MetadataResponseBroker{NodeID: int32(id), Host: at.Addr().String(), Port: int32(at.Port())})
+		}
+		return response, nil, true
+	})
+	r.mustRefuse("kafka check --config @gateway.yaml", "broker: .*"+closed+".*advertised.listeners")
+	r.mustRefuse("check --config @gateway.yaml", "FAIL +kafka .*broker.*\n.*"+closed+".*advertised.listeners")
 }
 
 // TestPublishWithLogin: the office needs a valid login at the brokers to publish a directory.

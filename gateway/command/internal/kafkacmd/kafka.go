@@ -239,6 +239,7 @@ func (c *kafkaCheck) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return Explain(err, conf.Kafka.Brokers)
 	}
+	troubles = append(troubles, kafkabus.ListTroubles(bus.TryLiveBrokers(ctx))...)
 	if unchecked := bus.Unchecked(topics); len(unchecked) > 0 {
 		p.Warn("the settings of %d topics, such as %s, are unknown: to check them, ask the Kafka administrator for the "+
 			"permission DescribeConfigs, which `gateway kafka needs` prints / 无法读取 %[1]d 个主题（如 %s）的设置：如需检查，"+

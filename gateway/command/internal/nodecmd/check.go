@@ -283,8 +283,10 @@ func (c *Checker) CheckKafka(ctx context.Context) {
 	var troubles kafkabus.Troubles
 	bus, err := kafkacmd.OpenNodeBus(c.conf)
 	if err == nil {
-		if troubles, err = bus.Look(ctx, lanes); err == nil && len(troubles) == 0 {
-			c.checkBrokerEnds(bus.TryLogins(ctx))
+		if troubles, err = bus.Look(ctx, lanes); err == nil {
+			attempts := bus.TryLiveBrokers(ctx)
+			c.checkBrokerEnds(attempts)
+			troubles = append(troubles, kafkabus.ListTroubles(attempts)...)
 		}
 		err = errors.Join(err, bus.Close())
 	}
