@@ -71,13 +71,21 @@ func (t *tx) checkServer(ctx context.Context) ([]string, error) {
 	return wrong, nil
 }
 
-// ReadRisks implements sqlcore.Region. checkServer has already rejected the settings that lose commits in a crash.
+// ReadRisks implements sqlcore.Region. checkServer has already rejected the settings that do not flush commits.
 func (t *tx) ReadRisks(ctx context.Context) (string, error) {
 	var standby bool
-	if err := t.QueueServer(new(bool), &standby)(ctx); err != nil || standby {
+	if err := t.QueueServer(new(bool), &standby)(ctx); err != nil {
 		return "", err
 	}
-	return cmp.Or(t.session.semiSync, "rpl_semi_sync_source") + "_enabled = OFF", nil
+	// Without a binary log, a semi-synchronous server waits for no replica. With one, Commit notices a missing replica.
+	var risks []string
+	var name string
+	err := t.Queue("show global variables where variable_name in ('log_bin', 'innodb_doublewrite') and value = 'OFF'",
+		nil, []any{&name, new(string)}, func() { risks = append(risks, name+" = OFF") })(ctx)
+	if !standby {
+		risks = append(risks, cmp.Or(t.session.semiSync, "rpl_semi_sync_source")+"_enabled = OFF")
+	}
+	return strings.Join(risks, ", "), err
 }
 
 // ownTables has one column of each of the adapter's tables.

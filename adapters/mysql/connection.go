@@ -50,6 +50,9 @@ type connector struct {
 // removedOption matches an option of older drivers, which makes this driver panic.
 var removedOption = regexp.MustCompile(`[?&]strict=[^/]*$`)
 
+// namesServer matches a line with an address. Without one, the driver would take a part of the password for a name.
+var namesServer = regexp.MustCompile(`(^|@)(tcp|unix)\([^=@]+\)/[^/]*$`)
+
 func newConnector(connection string, timeout time.Duration) (*connector, error) {
 	c := &connector{timeout: timeout}
 	for line := range strings.Lines(connection) {
@@ -63,9 +66,12 @@ func newConnector(connection string, timeout time.Duration) (*connector, error) 
 		}
 		cfg, err := mysqldriver.ParseDSN(line)
 		// The library's error may quote a part of the password.
-		if err != nil || cfg.Net != "tcp" && cfg.Net != "unix" || strings.HasPrefix(line, "mysql://") {
+		if err != nil || !namesServer.MatchString(line) || strings.HasPrefix(line, "mysql://") {
 			return nil, bilingual.Errorf("%w: connection %d is invalid: write it as %s", "第 %[2]d 个连接串无效：请按此格式书写",
-				ErrSetup, len(c.servers)+1, "user:password@tcp(host:3306)/database")
+				ErrSetup, len(c.servers)+1, "user:password@tcp(host:3306)/database?tls=true")
+		}
+		if host, _, _ := net.SplitHostPort(cfg.Addr); cfg.Net == "tcp" && cfg.TLSConfig == "" && !sqlcore.IsLoopback(host) {
+			return nil, sqlcore.RequireTLS(ErrSetup, "?tls=true", "?tls=false")
 		}
 		// The server converts every stored encoding to utf8mb4, in which the driver can safely quote arguments.
 		cfg.InterpolateParams, cfg.MultiStatements, cfg.ClientFoundRows, cfg.ParseTime = true, true, true, true
@@ -156,6 +162,9 @@ func (c *connector) connectTo(ctx context.Context, cfg *mysqldriver.Config) (*se
 		return nil, err
 	}
 	conn, err := server.Connect(ctx)
+	if response, ok := errors.AsType[*mysqldriver.MySQLError](err); ok {
+		response.Message = sqlcore.HideQuoted(response.Message)
+	}
 	if isOneOf(err, numberLoginDenied) {
 		c.logins.Reject(err)
 	}

@@ -28,7 +28,7 @@ var ErrSetup = errors.New("mysql: the core system's database")
 // Options say where the adapter's tables are. The functions are optional.
 type Options struct {
 	// Connection has one line for each server, such as user:password@tcp(host:3306)/database. The adapter uses the
-	// primary among them.
+	// primary among them. A server on another machine needs the option tls.
 	Connection  string
 	Schema      string // the database of the adapter's tables, which Migrate was given too
 	Connections int    // at most
@@ -46,6 +46,8 @@ type Options struct {
 	// AwaitLogin makes Open treat a rejected login as an unavailable database. A service that failed to start would
 	// be restarted, and would repeat the password until the server locks the account.
 	AwaitLogin bool
+	// AwaitConnection does the same for an invalid Connection, until ReadConnection returns a valid one.
+	AwaitConnection bool
 }
 
 // Statements are the region's own SQL over its accounts. Every amount is a whole number of fen. The statements name
@@ -94,7 +96,7 @@ func OpenOutside(ctx context.Context, o Options, core adapters.Accounts) (*Core,
 func openCore(ctx context.Context, d *serverSource, o sqlcore.Options) (*Core, error) {
 	o.ReadServers, o.Timeout, o.Logger, o.SameName = d.read, d.o.Timeout, d.o.Logger, d.o.SameName
 	o.OnLostCommits, o.PrimaryFile, o.Premiums = d.o.OnLostCommits, d.o.PrimaryFile, hasPremiums(d.region)
-	o.AwaitLogin = d.o.AwaitLogin
+	o.AwaitLogin, o.AwaitConnection = d.o.AwaitLogin, d.o.AwaitConnection
 	o.Dialect = sqlcore.Dialect{
 		Name: "mysql", ErrSetup: ErrSetup, Schema: quoteName(d.o.Schema),
 		Now: "utc_timestamp(6)", IgnoreAccount: "on duplicate key update account = account",

@@ -43,6 +43,7 @@ func TestReplicatedServers(t *testing.T) {
 			t.Run("global settings", p.checkGlobalSettings)
 			t.Run("lagging replica", p.checkLaggingReplica)
 			t.Run("crash", p.checkCrash)
+			t.Run("no binary log", p.checkWithoutBinaryLog)
 		})
 	}
 }
@@ -171,6 +172,18 @@ func (p *pair) checkAddressLeadsToReplica(t *testing.T) {
 	must(t, holdFen(t.Context(), core, "h", 100))
 	must(t, core.Probe(t.Context()))
 	r.wantBalance(t, 4900)
+}
+
+// checkWithoutBinaryLog: the server accepts the semi-synchronous setting, and then waits for no replica.
+func (p *pair) checkWithoutBinaryLog(t *testing.T) {
+	must(t, p.primary.Stop())
+	p.settings = append(p.settings, "skip-log-bin", "innodb-doublewrite=0")
+	p.startPrimary(t)
+	r := newRegion(t, p.primary)
+	p.run(t, p.primary, "set global rpl_semi_sync_source_enabled = 1")
+	if risks := r.openCore(t, testStatements()).DescribeRisks(); risks != "innodb_doublewrite = OFF, log_bin = OFF" {
+		t.Errorf("the risks are %q", risks)
+	}
 }
 
 // holdAndStopReplica turns semi-synchronous replication on, holds 1234 fen, and disconnects the replica.

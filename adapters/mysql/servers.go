@@ -24,18 +24,20 @@ type serverSource struct {
 	region     map[string][]statement
 	cannotUndo atomic.Bool
 
-	text  string // of the last reading
-	roots *x509.CertPool
+	wasRead bool
+	text    string // of the last valid reading
+	roots   *x509.CertPool
 }
 
 func (s *serverSource) read() ([]sqlcore.Server, error) {
-	text, first := s.o.Connection, s.text == ""
-	if !first && s.o.ReadConnection != nil {
+	text := s.o.Connection
+	if s.wasRead && s.o.ReadConnection != nil {
 		var err error
 		if text, err = s.o.ReadConnection(); err != nil {
 			return nil, err
 		}
 	}
+	s.wasRead = true
 	all, err := newConnector(text, s.o.Timeout)
 	if err != nil {
 		return nil, err
@@ -77,7 +79,10 @@ func readRoots() (*x509.CertPool, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := io.ReadAll(io.LimitReader(f, fileMax))
+	text, err := io.ReadAll(io.LimitReader(f, fileMax+1))
+	if len(text) > fileMax {
+		return nil, errors.Join(f.Close(), bilingual.Errorf("%s is larger than 4 MiB: correct it", "文件超过 4 MiB：请更正", path))
+	}
 	if err = errors.Join(err, f.Close()); err != nil || !roots.AppendCertsFromPEM(text) {
 		return nil, errors.Join(err, bilingual.Errorf("%s contains no PEM certificate: correct it", "文件中没有证书：请更正",
 			path))

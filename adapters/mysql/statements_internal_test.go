@@ -65,9 +65,28 @@ func TestInvalidConnectionIsRejectedWithoutItsPassword(t *testing.T) {
 	for _, connection := range []string{
 		"", "user:secret", "user:secret/core", "mysql://user:secret@127.0.0.1/core", valid + "?timeout=secret",
 		"mysql://" + valid, valid + "?strict=true", strings.Repeat(valid+"\n", serversMax+1),
+		"user:open@/secret@tcp(127.0.0.1)", "user:secret@/core", "user@tcp(127.0.0.1,password=secret)/core",
+		"jdbc:mysql://127.0.0.1/core?user=user&password=secret",
 	} {
 		_, err := newConnector(connection, time.Second)
 		if !errors.Is(err, ErrSetup) || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%q: %v", connection, err)
+		}
+	}
+}
+
+// TestPlaintextIsAChoice: a connection to another machine must say whether it uses TLS.
+func TestPlaintextIsAChoice(t *testing.T) {
+	t.Parallel()
+	for connection, isValid := range map[string]bool{
+		"a@unix(/run/socket)/": true, "a:b/@c@tcp(localhost)/d": true, "a@tcp([::1]:3306)/d": true,
+		"a@tcp(db.invalid)/d?tls=true": true, "a@tcp(db.invalid)/d?timeout=1s&tls=false": true,
+
+		"a@tcp(db.invalid)/d": false, "a@tcp(db.invalid)/d?tls=": false, "a:?tls=true@tcp(192.0.2.1)/d": false,
+		"a@tcp(db.invalid)/d?tls=true\na@tcp(db2.invalid)/d": false,
+	} {
+		_, err := newConnector(connection, time.Second)
+		if isValid != (err == nil) || err != nil && !strings.Contains(err.Error(), "add ?tls=true") {
 			t.Errorf("%q: %v", connection, err)
 		}
 	}

@@ -80,7 +80,8 @@ func (t *tx) checkTables(ctx context.Context) ([]string, error) {
 
 // risksSQL needs no list of standbys, because a commit waits for those that are named. A database may hide pg_settings.
 const risksSQL = `select coalesce(string_agg(format('%s = %L', name, setting), ', ' order by name), '')
-	from (values ('fsync', 'off'), ('synchronous_commit', 'local'), ('synchronous_standby_names', '')) risk (name, setting)
+	from (values ('fsync', 'off'), ('full_page_writes', 'off'), ('synchronous_commit', 'local'),
+		('synchronous_standby_names', '')) risk (name, setting)
 	where current_setting(name) = setting`
 
 // ReadRisks implements sqlcore.Region.

@@ -48,7 +48,7 @@ func (*database) Explain(err error) sqlcore.Fault {
 	fault := sqlcore.Fault{Text: describeError(err)}
 	_, connecting := errors.AsType[*pgconn.ConnectError](err)
 	if connecting && !isTransient(response.Code) || isRejectedLogin(response) {
-		fault.Login = fmt.Sprintf("%s (SQLSTATE %s)", response.Message, response.Code)
+		fault.Login = fmt.Sprintf("%s (SQLSTATE %s)", sqlcore.HideQuoted(response.Message), response.Code)
 	}
 	switch code := response.Code; {
 	case isLostRace(err):

@@ -39,10 +39,11 @@ func Migrate(ctx context.Context, m Migration) (int, int, error) {
 	if err != nil {
 		return 0, 0, err
 	}
-	cfg, err := pgx.ParseConfig(m.Connection)
+	parsed, err := parseConnection(m.Connection)
 	if err != nil {
-		return 0, 0, fmt.Errorf("postgres: %w", err)
+		return 0, 0, err
 	}
+	cfg := parsed.ConnConfig
 	configureConnection(cfg)
 	cfg.ConnectTimeout = cmp.Or(cfg.ConnectTimeout, connectMax)
 	conn, err := pgx.ConnectConfig(ctx, cfg)
@@ -50,7 +51,7 @@ func Migrate(ctx context.Context, m Migration) (int, int, error) {
 		return 0, 0, rejected.ExplainUnsupported(ErrSetup)
 	}
 	if err != nil {
-		return 0, 0, fmt.Errorf("postgres: %w", err)
+		return 0, 0, fmt.Errorf("postgres: %w", connectError{err})
 	}
 	from := 0
 	err = pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(t pgx.Tx) error {
@@ -138,11 +139,11 @@ func grantSQL(schema, nodes string) (string, error) {
 	if nodes == "" {
 		return "", nil
 	}
-	c, err := pgx.ParseConfig(nodes)
+	c, err := parseConnection(nodes)
 	if err != nil {
-		return "", fmt.Errorf("%w: invalid connection string: %w", ErrSetup, err)
+		return "", err
 	}
-	to := pgx.Identifier{c.User}.Sanitize()
+	to := pgx.Identifier{c.ConnConfig.User}.Sanitize()
 	return fmt.Sprintf("grant usage on schema %s to %s;\ngrant select, insert, update on all tables in schema %s to %s;\n",
 		schema, to, schema, to), nil
 }

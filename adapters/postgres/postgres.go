@@ -15,7 +15,7 @@ import (
 
 // Options say where the adapter's tables are. The functions are optional.
 type Options struct {
-	Connection  string // as psql takes it: a URL, or key=value words
+	Connection  string // as psql takes it: a URL, or key=value words. It needs a host, and sslmode for a remote one.
 	Schema      string // of the adapter's tables, an SQL name in lower case that Migrate was given too
 	Connections int    // at most
 	Timeout     time.Duration
@@ -32,6 +32,8 @@ type Options struct {
 	// AwaitLogin makes Open treat a rejected login as an unavailable database. A service that failed to start would
 	// be restarted, and would repeat the password until the server locks the account.
 	AwaitLogin bool
+	// AwaitConnection does the same for an invalid Connection, until ReadConnection returns a valid one.
+	AwaitConnection bool
 }
 
 // Statements are the region's own SQL over its accounts. Every amount is whole fen as a bigint.
@@ -78,7 +80,7 @@ func openCore(ctx context.Context, o Options, region *accounts, outside adapters
 		Dialect: newDialect(o.Schema), Timeout: o.Timeout, Logger: o.Logger, SameName: o.SameName,
 		OnLostCommits: o.OnLostCommits, AtCapture: region != nil && region.statements.AtCapture, Outside: outside,
 		ReadServers: source.read, PrimaryFile: o.PrimaryFile, Premiums: region != nil && region.hasPremiums(),
-		AwaitLogin: o.AwaitLogin,
+		AwaitLogin: o.AwaitLogin, AwaitConnection: o.AwaitConnection,
 	})
 	if err != nil {
 		return nil, err

@@ -17,7 +17,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"gongji/adapters/internal/sqlcore"
-	"gongji/internal/bilingual"
 	"gongji/internal/loginpace"
 )
 
@@ -26,29 +25,21 @@ type serverSource struct {
 	o        Options
 	accounts *accounts
 	last     *pgxpool.Config
+	wasRead  bool
 }
-
-// errChanged replaces the library's error, which may quote a misplaced password, in a node's log.
-var errChanged = bilingual.Errorf(
-	"the connection string is empty or invalid, or a file that it names is: run gateway check",
-	"连接串为空或无效，或其引用的文件无效：请执行 gateway check")
 
 func (s *serverSource) read() ([]sqlcore.Server, error) {
 	text := s.o.Connection
-	if s.last != nil && s.o.ReadConnection != nil {
+	if s.wasRead && s.o.ReadConnection != nil {
 		var err error
 		if text, err = s.o.ReadConnection(); err != nil {
 			return nil, err
 		}
 	}
-	cfg, err := pgxpool.ParseConfig(text) // it reads the certificates and the password file
-	switch {
-	case s.last != nil && (err != nil || text == "" && s.o.Connection != ""):
-		return nil, errChanged
-	case err != nil: // the library's error names the string without its password
-		return nil, fmt.Errorf("%w: invalid connection string: %w", ErrSetup, err)
-	case s.last != nil && isSameLogin(s.last.ConnConfig, cfg.ConnConfig):
-		return nil, nil
+	s.wasRead = true
+	cfg, err := parseConnection(text)
+	if err != nil || s.last != nil && isSameLogin(s.last.ConnConfig, cfg.ConnConfig) {
+		return nil, err
 	}
 	s.last = cfg
 	var servers []sqlcore.Server

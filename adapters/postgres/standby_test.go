@@ -183,6 +183,7 @@ func TestRisksNameTheirSettings(t *testing.T) {
 		{"synchronous_commit", "off", "fsync = 'off', synchronous_standby_names = ''"}, // The adapter overrides it.
 		{"synchronous_standby_names", "standby", "fsync = 'off'"},
 		{"synchronous_commit", "local", "fsync = 'off', synchronous_commit = 'local'"},
+		{"full_page_writes", "off", "fsync = 'off', full_page_writes = 'off', synchronous_commit = 'local'"},
 	} {
 		c.configure(t, step[0], step[1])
 		waitUntil(t, step[2], func() bool {

@@ -54,7 +54,7 @@ const settingsSQL = `select set_config('statement_timeout', $1, true),
 func (d *database) Begin(ctx context.Context, kind sqlcore.TxKind, limit time.Duration) (sqlcore.Tx, error) {
 	conn, err := d.pool.Acquire(ctx)
 	if err != nil {
-		return nil, err
+		return nil, connectError{err}
 	}
 	t := &tx{pg: conn.Conn().PgConn(), conn: conn, d: d, kind: kind, beginMax: limit}
 	t.prepared, _ = t.pg.CustomData()[keyPrepared].(map[string]string)

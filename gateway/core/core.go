@@ -26,6 +26,8 @@ type Deps struct {
 	DataDir string
 	// Files is set by a node, which reports invalid credential files. Other programs leave it nil.
 	Files *textfile.Watch
+	// Restored makes an invalid database connection an unavailable core system, because a restored node must start.
+	Restored bool
 }
 
 // Open opens the core system of a valid configuration. The caller closes it after its last call. A core that cannot be

@@ -43,7 +43,7 @@ func openDatabase(ctx context.Context, a config.Adapter, d Deps, outside adapter
 	p, m := a.Postgres, a.MySQL
 	o := postgres.Options{
 		Connection: connection, Schema: p.Schema, Connections: p.Connections, Timeout: p.Timeout, Logger: d.Logger,
-		SameName: isSameName, OnLostCommits: losses.Inc, AwaitLogin: d.Files != nil,
+		SameName: isSameName, OnLostCommits: losses.Inc, AwaitLogin: d.Files != nil, AwaitConnection: d.Restored,
 		ReadConnection: func() (string, error) { return readConnection(a) },
 	}
 	if d.DataDir != "" {

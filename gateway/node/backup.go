@@ -70,13 +70,9 @@ func RestoreWith(c config.Config, from string, o RestoreOptions) (raftlog.Saved,
 	if err != nil {
 		return raftlog.Saved{}, err
 	}
-	var markers []string
-	if o.Practice {
-		markers = []string{generation.PracticeFile}
-	}
 	saved, err := raftlog.RestoreWith(raftlog.Replay{
 		FS: o.FS, From: from, Dir: c.DataDir, Peers: listPeers(c), Machine: m, Entries: o.Entries,
-		Last: ledger.EncodeCommand(&ledger.Restored{Practice: o.Practice}), Markers: markers,
+		Last: ledger.EncodeCommand(&ledger.Restored{Practice: o.Practice}), Markers: generation.ListRestoreMarkers(o.Practice),
 	})
 	if err != nil {
 		return saved, fmt.Errorf("node: restore: %w", err)

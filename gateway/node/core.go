@@ -24,6 +24,7 @@ func (n *Node) openCore() error {
 		return nil
 	}
 	d := core.Deps{Logger: n.deps.Logger, Registerer: n.registry, Files: &n.files}
+	d.Restored = markersOf(n.deps.FS, n.cfg.DataDir).IsRestored()
 	if n.deps.FS == nil { // a simulation writes nothing to the real disk
 		d.DataDir = n.cfg.DataDir
 	}

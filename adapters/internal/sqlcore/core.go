@@ -25,6 +25,8 @@ type Options struct {
 	AwaitLogin  bool   // a rejected login does not fail Open
 	Premiums    bool   // the region has the statements for premiums
 
+	AwaitConnection bool // an error of ReadServers does not fail Open
+
 	Timeout       time.Duration
 	Logger        *slog.Logger
 	SameName      func(known, given string) bool
@@ -83,8 +85,11 @@ func (c *Core) connect(ctx context.Context) error {
 	c.takeovers.file, c.takeovers.logger = c.o.PrimaryFile, c.o.Logger
 	c.takeovers.load(ctx)
 	servers, err := c.o.ReadServers()
-	if err != nil {
+	if err != nil && !c.o.AwaitConnection {
 		return err
+	}
+	if err != nil {
+		servers = listUnusable(err)
 	}
 	list, err := c.openServers(servers)
 	c.connection.c, c.connection.work, c.o.Database = c, newBackground(), &c.connection

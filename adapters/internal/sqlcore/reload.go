@@ -101,6 +101,9 @@ func (r *reloader) reload(ctx context.Context, failing bool, done chan<- struct{
 	if changed != nil {
 		r.waiting = changed
 	}
+	if first, ok := previous.servers[0].pool.(unusable); ok && err != nil && err.Error() == first.cause.Error() {
+		err = nil // Nothing has changed, and every call reports it.
+	}
 	if r.denied.Swap(false) { // The server may have changed to the waiting password.
 		for _, s := range r.waiting {
 			s.Logins.Hurry()

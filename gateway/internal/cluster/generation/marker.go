@@ -14,10 +14,19 @@ import (
 const (
 	awaitingFile   = "awaiting-restore" // the restore command accepts a folder that has it
 	supersededFile = "superseded"
+	restoredFile   = "restored"
 )
 
 // PracticeFile marks the folder of a practice restore.
 const PracticeFile = "practice"
+
+// ListRestoreMarkers returns the marker files that a restore writes.
+func ListRestoreMarkers(practice bool) []string {
+	if practice {
+		return []string{restoredFile, PracticeFile}
+	}
+	return []string{restoredFile}
+}
 
 // Folder is a node's data folder.
 type Folder interface {
@@ -31,6 +40,10 @@ type Markers struct{ Folder Folder }
 
 // IsPractice reports whether the folder has a practice restore.
 func (m Markers) IsPractice() bool { return m.Folder.Has(PracticeFile) }
+
+// IsRestored reports whether a restore has filled the folder. Its node starts although its settings, which may come
+// from an earlier release, would stop another node.
+func (m Markers) IsRestored() bool { return m.Folder.Has(restoredFile) }
 
 // CheckMayStart returns ErrSuperseded for the folder of a superseded node.
 func (m Markers) CheckMayStart() error {
