@@ -178,15 +178,16 @@ func TestOfficeNeedsBeforeFirstDirectory(t *testing.T) {
 	t.Parallel()
 	o, cluster := kafkaRegion(t)
 	r := &trial{t: t, dir: o.dir}
+	const needs = "office needs --office @" // That folder has a roots.yaml.
 	login := " --mechanism scram-sha-512 --user office --brokers " + cluster.ListenAddrs()[0]
 	publish := "publish @d.signed --roots @roots.yaml --password-file @password" + login
 	o.mustRefuse(publish)
-	r.must("office needs"+login, "--topic gongji.directory --partitions 1 --replication-factor 3",
+	r.mustRefuse(needs, "--brokers")
+	r.must(needs+login, "--topic gongji.directory --partitions 1 --replication-factor 3",
 		"'User:office' --operation Write --topic gongji.directory\n",
 		"'User:office' --operation Read --topic gongji.directory --topic gongji.in.000000\n")
-	r.mustRefuse("office needs", "--brokers")
-	r.mustRefuse("office needs --admin-user admin"+login, "requires --make")
-	r.must("office needs --make --replicas 1 --admin-user admin --admin-password-file @admin"+login, "2 topics")
+	r.mustRefuse(needs+" --admin-user admin"+login, "requires --make")
+	r.must(needs+" --make --replicas 1 --admin-user admin --admin-password-file @admin"+login, "2 topics")
 	o.must(publish)
 }
 

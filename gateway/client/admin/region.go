@@ -197,6 +197,7 @@ type Difference struct {
 // HoldsInDoubt wait for the origin's decision, or for two operators.
 type HoldsInDoubt struct {
 	Holds []HoldInDoubt `json:"holds"`
+	More  bool          `json:"more,omitempty"` // the list is cut
 }
 
 // HoldInDoubt is one of them. The payer's name is masked.
@@ -325,6 +326,7 @@ type Standing struct {
 type Archives struct {
 	Archives []Archive         `json:"archives"`
 	Nodes    map[string]uint64 `json:"nodes"`
+	Next     uint64            `json:"next,omitempty"` // the parameter from for the next page
 }
 
 // Archive is one archive.

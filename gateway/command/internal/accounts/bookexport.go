@@ -4,21 +4,10 @@ package accounts
 
 import (
 	"context"
-	"errors"
-	"io"
-	"net/http"
 	"net/url"
-	"os"
-	"path/filepath"
-	"time"
 
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/internal/domain/date"
-)
-
-const (
-	exportSilence = time.Hour        // A node may read millions of records before it has the next row.
-	exportSummary = "Gongji-Summary" // the HTTP trailer that ends a complete file
 )
 
 type bookExports struct {
@@ -61,54 +50,10 @@ func (b *bookMovements) Run(ctx context.Context, p *cli.Program) error {
 	return b.downloadTo(ctx, p, "/admin/v1/book/movements?"+asked.Encode())
 }
 
-// progressWriter restarts a timer whenever data arrives.
-type progressWriter struct{ silent *time.Timer }
-
-func (w progressWriter) Write(p []byte) (int, error) {
-	w.silent.Reset(exportSilence)
-	return len(p), nil
-}
-
-// downloadTo writes the answer into a file that only its owner may read, because it has identities in it. The file gets
-// its name when it is complete, so that a killed command leaves nothing that looks like a whole export.
 func (e *bookDownload) downloadTo(ctx context.Context, p *cli.Program, path string) error {
-	if err := e.checkFreeName(); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	interrupted := cli.Errorf("the export was interrupted: run the command again / 导出中断，请重试")
-	silent := time.AfterFunc(exportSilence, func() { cancel(interrupted) })
-	defer silent.Stop()
-	response, err := e.StartCall(ctx, cli.Call{Method: http.MethodGet, Path: path})
+	summary, err := e.Download(ctx, p, path, e.Out)
 	if err != nil {
 		return err
-	}
-	if response.StatusCode != http.StatusOK {
-		data, failed := io.ReadAll(io.LimitReader(response.Body, cli.AnswerMax))
-		return errors.Join(failed, response.Body.Close(), p.PrintRefusal(response.Status, data))
-	}
-	f, err := os.CreateTemp(filepath.Dir(e.Out), filepath.Base(e.Out)+".*.partial")
-	if err != nil {
-		return errors.Join(cli.UsageErrorf("%w", err), response.Body.Close())
-	}
-	_, err = io.Copy(io.MultiWriter(f, progressWriter{silent}), response.Body)
-	err = errors.Join(err, response.Body.Close(), f.Sync(), f.Close(), e.checkFreeName())
-	summary := response.Trailer.Get(exportSummary)
-	if summary == "" {
-		err = errors.Join(interrupted, err)
-	} else if err == nil {
-		err = os.Rename(f.Name(), e.Out)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
 	}
 	return p.Print("%s: %s\n", e.Out, summary)
-}
-
-func (e *bookDownload) checkFreeName() error {
-	if _, err := os.Lstat(e.Out); err == nil {
-		return cli.UsageErrorf("%s: file exists; choose another name / 文件已存在，请另选文件名", e.Out)
-	}
-	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"io"
 	"net/http"
 	"net/url"
@@ -115,12 +114,8 @@ func (c *clearingExport) Run(ctx context.Context, p *cli.Program) error {
 	case c.Movements:
 		return c.downloadTo(ctx, p, cli.ClearingPath+"/movements?"+query)
 	}
-	f, err := createOutput(c.Out)
-	if err != nil {
+	if err = cli.WriteExport(c.Out, write); err != nil {
 		return err
-	}
-	if err = errors.Join(write(f), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(c.Out))
 	}
 	return p.Print("%s: clearing report of %s for %s\n", c.Out, s.Region, s.Month)
 }

@@ -5,11 +5,9 @@ package accounts
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -37,33 +35,30 @@ func (c *clearingExport) exportClaim(ctx context.Context, p *cli.Program) error 
 		return cli.UsageErrorf("%s has no clearing round: see gateway clearing show (该月尚无清算批次，请查看 gateway clearing show)",
 			claim.Month)
 	}
-	f, err := createOutput(c.Out)
+	err := cli.WriteExport(c.Out, func(w io.Writer) error { return write(w, clearing.MakeClaimTable(&claim)) })
 	if err != nil {
 		return err
-	}
-	if err = errors.Join(write(f, clearing.MakeClaimTable(&claim)), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(c.Out))
 	}
 	return p.Print("%s: %d rows for %s, gross receivable %s\n", c.Out, len(claim.Rows), claim.Month, claim.Total.Net)
 }
 
 // fetchClaim waits as long as an export, because the node reads every payment of the month.
 func (c *clearingExport) fetchClaim(ctx context.Context, p *cli.Program, claim *admin.Claim) error {
-	ctx, cancel := context.WithTimeout(ctx, exportSilence)
+	ctx, cancel := context.WithTimeout(ctx, cli.ExportSilence)
 	defer cancel()
 	path := cli.ClearingPath + "/institutions?month=" + url.QueryEscape(c.Month)
 	response, err := c.StartCall(ctx, cli.Call{Method: http.MethodGet, Path: path})
 	if err != nil {
 		return err
 	}
-	data, err := io.ReadAll(io.LimitReader(response.Body, claimMax))
-	if err = errors.Join(err, response.Body.Close()); err == nil && response.StatusCode != http.StatusOK {
+	data, err := cli.ReadBody(response, claimMax)
+	if err != nil {
+		return err
+	}
+	if response.StatusCode != http.StatusOK {
 		return p.PrintRefusal(response.Status, data)
 	}
-	if err == nil {
-		err = json.Unmarshal(data, claim)
-	}
-	if err != nil {
+	if err = json.Unmarshal(data, claim); err != nil {
 		return cli.Errorf("failed to read the node's response: %w", err)
 	}
 	return nil

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 
@@ -60,9 +58,9 @@ func (c *dayChoice) callPeer(ctx context.Context, p *cli.Program, peer string, q
 	if err != nil {
 		return err
 	}
-	data, err := io.ReadAll(io.LimitReader(response.Body, cli.AnswerMax))
-	if err = errors.Join(err, response.Body.Close()); err != nil {
-		return cli.Errorf("failed to read the node's response: %w", err)
+	data, err := cli.ReadBody(response, cli.AnswerMax)
+	if err != nil {
+		return err
 	}
 	var d admin.Day
 	if response.StatusCode != http.StatusOK || json.Unmarshal(data, &d) != nil {

@@ -4,7 +4,7 @@ package auditcmd
 // without one.
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -47,58 +47,86 @@ type auditExport struct {
 	Payment string `placeholder:"ID" help:"Export only the lines about this payment, its holds and refunds."`
 }
 
-// selectionMax bounds the lines of a selection, which is kept in memory.
-const selectionMax = 200_000
+// printedMax bounds the lines that are printed, which are kept in memory.
+const printedMax = 200_000
 
 // Run writes the export. Only a file of all lines can be verified: a selection has gaps in its chain.
 func (e *auditExport) Run(ctx context.Context, p *cli.Program) error {
 	e.Remote = e.WithReason(e.Reason)
-	if e.Out == "" || e.Day+e.Person+e.Payment != "" {
-		return e.exportSelection(ctx, p)
+	switch {
+	case e.Out == "":
+		return e.printSelection(ctx, p)
+	case e.Day+e.Person+e.Payment != "":
+		return cli.WriteExport(e.Out, func(file io.Writer) error { return e.writeSelection(ctx, p, file) })
 	}
-	data, err := e.DoJSON(ctx, p, http.MethodGet, "/admin/v1/audit/log?from="+strconv.FormatUint(e.From, 10), nil)
-	if err != nil {
-		return err
+	summary, err := e.Download(ctx, p, "/admin/v1/audit/log?from="+strconv.FormatUint(e.From, 10), e.Out)
+	var first uint64
+	if _, _ = fmt.Sscanf(summary, "lines %d", &first); err == nil && first > e.From {
+		warnOfArchives(p, first-1)
 	}
-	return cli.WriteNew(e.Out, data)
+	return err
 }
 
-func (e *auditExport) exportSelection(ctx context.Context, p *cli.Program) error {
-	all := admin.AuditLines{Lines: []admin.AuditLine{}, Next: max(e.From, 1)}
-	for all.Next != 0 && len(all.Lines) < selectionMax {
+func warnOfArchives(p *cli.Program, last uint64) {
+	p.Warn("lines up to %d are archived and were left out: read the archive folder with gateway audit "+
+		"show / 第 %[1]d 条及以前的记录已归档，未包含在内，请用 gateway audit show 查看归档文件夹\n", last)
+}
+
+// search passes each page to take until that returns false. It returns what the pages say about the whole search.
+func (e *auditExport) search(
+	ctx context.Context, p *cli.Program, take func([]admin.AuditLine) bool,
+) (admin.AuditLines, error) {
+	all := admin.AuditLines{Next: max(e.From, 1)}
+	for wanted := true; wanted && all.Next != 0; {
 		page, err := cli.FetchAnswer[admin.AuditLines](ctx, p, e.Remote, http.MethodPost, "/admin/v1/audit/search",
 			admin.AuditSearch{Day: e.Day, Person: e.Person, Payment: e.Payment, From: all.Next})
 		if err != nil {
-			return err
+			return all, err
 		}
-		all.Lines, all.Next, all.Archived = append(all.Lines, page.Lines...), page.Next, max(all.Archived, page.Archived)
-		all.Partial = all.Partial || page.Partial
-	}
-	if all.Partial {
-		p.Warn("this person may have more payments than were searched: find them with gateway " +
-			"payment find, and then use --payment / 该参保人可能还有未检索的支付，请用 gateway payment find 查找后以 --payment 检索\n")
+		all.Next, all.Archived, all.Partial = page.Next, max(all.Archived, page.Archived), all.Partial || page.Partial
+		wanted = take(page.Lines)
 	}
 	if all.Archived != 0 {
-		p.Warn("lines up to %d are archived and were not searched: read them with gateway audit "+
-			"show / 第 %[1]d 条及以前的记录已归档，未检索，请用 gateway audit show 查看\n", all.Archived)
+		warnOfArchives(p, all.Archived)
 	}
-	if err := e.writeSelection(p, all); err != nil || all.Next == 0 {
-		return err
-	}
-	return cli.DoubtErrorf("the output is incomplete: continue with --from %d / 记录未完，请用 --from %[1]d 继续",
-		all.Next)
+	return all, nil
 }
 
-func (e *auditExport) writeSelection(p *cli.Program, all admin.AuditLines) error {
-	if e.Out != "" {
-		var file bytes.Buffer
-		for _, l := range all.Lines {
-			if err := json.NewEncoder(&file).Encode(l); err != nil {
-				return err
-			}
+var errPartial = cli.DoubtErrorf("this person may have more payments than were searched: find them with gateway " +
+	"payment find, and then use --payment / 该参保人可能还有未检索的支付，请用 gateway payment find 查找后以 --payment 检索")
+
+func (e *auditExport) writeSelection(ctx context.Context, p *cli.Program, file io.Writer) error {
+	var failed error
+	all, err := e.search(ctx, p, func(lines []admin.AuditLine) bool {
+		for _, l := range lines {
+			failed = cmp.Or(failed, json.NewEncoder(file).Encode(l))
 		}
-		return cli.WriteNew(e.Out, file.Bytes())
+		return failed == nil
+	})
+	if all.Partial {
+		err = cmp.Or(err, errPartial)
 	}
+	return cmp.Or(failed, err)
+}
+
+func (e *auditExport) printSelection(ctx context.Context, p *cli.Program) error {
+	lines := []admin.AuditLine{}
+	all, err := e.search(ctx, p, func(page []admin.AuditLine) bool {
+		lines = append(lines, page...)
+		return len(lines) < printedMax
+	})
+	if err != nil {
+		return err
+	}
+	if all.Lines = lines; all.Next != 0 {
+		err = cli.DoubtErrorf("the output is incomplete: continue with --from %d / 记录未完，请用 --from %[1]d 继续", all.Next)
+	} else if all.Partial {
+		err = errPartial
+	}
+	return cmp.Or(e.printLines(p, all), err)
+}
+
+func (e *auditExport) printLines(p *cli.Program, all admin.AuditLines) error {
 	if e.WantsJSON() {
 		return p.EncodeJSON(all)
 	}

@@ -41,14 +41,17 @@ func ParseJSON[T any](text []byte) (T, error) {
 	return out, err
 }
 
-// WriteNew writes a file that must not exist, and waits until it is on the disk.
+// WriteNew writes a file that must not exist, and waits until it is on the disk. A failure leaves no file.
 func WriteNew(path string, raw []byte) error {
 	f, err := os.OpenFile(filepath.Clean(path), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
 	_, err = f.Write(raw)
-	return errors.Join(err, f.Sync(), f.Close())
+	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return errors.Join(err, os.Remove(path))
+	}
+	return nil
 }
 
 // ReplaceFile replaces a file in one step: a reader sees the old or the new content, never a part.

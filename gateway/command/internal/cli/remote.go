@@ -24,6 +24,7 @@ import (
 	"gongji/gateway/internal/settlement/reconcile"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/internal/support/webproxy"
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -197,11 +198,23 @@ func readResponse(response *http.Response, err error) (Answer, error) {
 	if err != nil {
 		return Answer{}, err
 	}
-	data, err := io.ReadAll(io.LimitReader(response.Body, AnswerMax))
-	if err = errors.Join(err, response.Body.Close()); err != nil {
-		return Answer{}, Errorf("failed to read the node's response: %w", err)
+	data, err := ReadBody(response, AnswerMax)
+	if err != nil {
+		return Answer{}, err
 	}
 	return Answer{response.StatusCode, response.Status, data}, nil
+}
+
+// ReadBody reads and closes the body of a response. It fails if that has more than limit bytes.
+func ReadBody(response *http.Response, limit int64) ([]byte, error) {
+	data, err := io.ReadAll(http.MaxBytesReader(nil, response.Body, limit))
+	if errors.As(err, new(*http.MaxBytesError)) {
+		err = bilingual.Errorf("it has more than %d MiB, so ask for less at a time", "响应超过 %d MiB，请缩小查询范围", limit>>20)
+	}
+	if err = errors.Join(err, response.Body.Close()); err != nil {
+		return nil, Errorf("failed to read the node's response: %w", err)
+	}
+	return data, nil
 }
 
 // StartCall makes a call and returns the response, whose body the caller reads and closes. If the node asks for a

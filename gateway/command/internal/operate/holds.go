@@ -24,12 +24,15 @@ type holdList struct{ cli.RemoteList }
 
 // Run prints a line for each hold.
 func (l *holdList) Run(ctx context.Context, p *cli.Program) error {
-	if l.WantsJSON() {
-		return l.CopyAnswer(ctx, p, "/admin/v1/holds/in-doubt")
-	}
 	all, err := cli.GetAnswer[admin.HoldsInDoubt](ctx, p, l.Remote, "/admin/v1/holds/in-doubt")
 	if err != nil {
 		return err
+	}
+	if all.More {
+		err = cli.DoubtErrorf("the list is incomplete: resolve these holds, and list again / 列表不完整：请先处理这些冻结，再重新列出")
+	}
+	if l.WantsJSON() {
+		return errors.Join(err, p.EncodeJSON(all))
 	}
 	for _, h := range all.Holds {
 		err = errors.Join(err, p.Print("%s from %s, %s of %s, to be decided by %s\n",

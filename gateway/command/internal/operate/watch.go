@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"time"
@@ -107,7 +106,7 @@ func (c *Watch) followEvents(ctx context.Context, p *cli.Program) error {
 	}
 	defer func() { _ = response.Body.Close() }()
 	if code := response.StatusCode; code != http.StatusOK && code < http.StatusInternalServerError {
-		data, failed := io.ReadAll(io.LimitReader(response.Body, cli.AnswerMax))
+		data, failed := cli.ReadBody(response, cli.AnswerMax)
 		return errors.Join(failed, p.PrintRefusal(response.Status, data))
 	}
 	lines := bufio.NewScanner(response.Body)

@@ -45,7 +45,7 @@ func call(ctx context.Context, url string, web http.RoundTripper, body, result a
 		return bilingual.Errorf("cannot reach %s: check this address, and that the gateway runs there",
 			"无法访问 %s：请核对该地址，并确认网关已在该处启动: %w", q.URL.Host, err)
 	}
-	text, err = io.ReadAll(io.LimitReader(response.Body, FileMax))
+	text, err = io.ReadAll(http.MaxBytesReader(nil, response.Body, FileMax))
 	if err = errors.Join(err, response.Body.Close()); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"strconv"
@@ -25,21 +26,21 @@ func (s *Server) exportAuditLog(w http.ResponseWriter, q *http.Request) (any, er
 		return nil, refuseInvalid("The parameter from must be a line number, starting at 1.",
 			"from 为记录编号，从 1 开始。")
 	}
-	begun := false
 	err = s.exportView(w, q, exportStall, func(_ context.Context, r consensus.Reader, out io.Writer) error {
 		v := s.Ledger.View(r)
 		head, failed := v.AuditHead()
 		if failed != nil {
 			return failed
 		}
-		begun = true
+		first := max(from, head.Forgotten+1)
 		w.Header().Set("Content-Type", "application/x-ndjson")
-		return archive.WriteAudit(out, s.Config.Region, v, max(from, head.Forgotten+1), head.Number)
+		w.Header().Set("Trailer", exportSummary)
+		if failed = archive.WriteAudit(out, s.Config.Region, v, first, head.Number); failed == nil {
+			w.Header().Set(exportSummary, fmt.Sprintf("lines %d to %d", first, head.Number))
+		}
+		return failed
 	})
-	if err != nil && !begun {
-		return nil, refuse(code.NoLeader)
-	}
-	return ownAnswer{}, nil
+	return s.endExport(q, err)
 }
 
 // showCheckpoint returns the newest checkpoint. An auditor who keeps it outside the region can later prove that lines

@@ -8,7 +8,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
 	"strconv"
 	"strings"
@@ -69,16 +68,10 @@ func (s *Server) exportBook(
 		}
 		return e.sheet.Flush()
 	})
-	switch {
-	case err == nil:
+	if err == nil {
 		w.Header().Set(exportSummary, fmt.Sprintf("rows %d, sum %s", e.sheet.Rows, e.sum))
-	case e.sheet == nil:
-		return nil, err
-	default:
-		s.Logger.WarnContext(q.Context(), "the export of the embedded account store was interrupted",
-			slog.String("error", err.Error()))
 	}
-	return ownAnswer{}, nil
+	return s.endExport(q, err)
 }
 
 // parseOptionalDay reads the first or last day of an export; 0 stands for no limit.

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
@@ -82,7 +81,7 @@ func (s *Server) runClearing(_ http.ResponseWriter, q *http.Request) (any, error
 
 func (s *Server) exportClearing(w http.ResponseWriter, q *http.Request) (any, error) {
 	statement, err := s.readClearing(q, true)
-	peer, begun := s.resolveRegion(q.URL.Query().Get("peer")), false
+	peer := s.resolveRegion(q.URL.Query().Get("peer"))
 	if err == nil && peer != "" {
 		_, err = s.findDayPeer(peer, false)
 	}
@@ -93,18 +92,12 @@ func (s *Server) exportClearing(w http.ResponseWriter, q *http.Request) (any, er
 		w.Header().Set("Content-Type", "text/csv; charset=utf-8")
 		w.Header().Set("Trailer", exportSummary)
 		rows, net, failed := clearing.WriteMovements(ctx, out, v, statement, peer)
-		if begun, failed = true, cmp.Or(v.TakeArchiveError(), failed); failed == nil {
+		if failed = cmp.Or(v.TakeArchiveError(), failed); failed == nil {
 			w.Header().Set(exportSummary, fmt.Sprintf("rows %d, sum %s", rows, net))
 		}
 		return failed
 	})
-	if !begun {
-		return nil, err
-	}
-	if err != nil {
-		s.Logger.WarnContext(q.Context(), "the clearing export was interrupted", slog.String("error", err.Error()))
-	}
-	return ownAnswer{}, nil
+	return s.endExport(q, err)
 }
 
 func (s *Server) confirmTransfer(w http.ResponseWriter, q *http.Request) (*change, error) {

@@ -94,11 +94,15 @@ func (s *Server) listArchives(_ http.ResponseWriter, r *http.Request) (any, erro
 			return failed
 		}
 		return v.Archives(from, func(a *ledger.ArchiveRecord) bool {
+			if len(out.Archives) == archivesMax {
+				out.Next = a.No
+				return false
+			}
 			out.Archives = append(out.Archives, admin.Archive{
 				No: a.No, Since: a.Since, Cut: a.Cut, Sealed: a.IsSealed(), Entries: a.Entries,
 				Digest: hex.EncodeToString(a.Digest[:]), InState: !a.Gone && !a.Dropping,
 			})
-			return len(out.Archives) < archivesMax
+			return true
 		})
 	})
 	if err != nil {

@@ -33,12 +33,11 @@ func (s *Server) exportState(w http.ResponseWriter, r *http.Request) (any, error
 	if err != nil {
 		return nil, err
 	}
-	lines := 0
 	err = s.exportView(w, r, exportStall, func(_ context.Context, r consensus.Reader, out io.Writer) error {
 		buffer := bufio.NewWriter(out)
 		encoder := json.NewEncoder(buffer)
 		failed := export.WriteAll(r, func(l client.AuditLine) error {
-			if lines++; l.End != nil {
+			if l.End != nil {
 				st := s.Log.Status()
 				l.End.Index, l.End.Digest, l.End.Stamp = st.AppliedIndex, st.Digest, st.LastStamp
 			}
@@ -46,10 +45,7 @@ func (s *Server) exportState(w http.ResponseWriter, r *http.Request) (any, error
 		})
 		return cmp.Or(failed, buffer.Flush())
 	})
-	if err != nil && lines == 0 {
-		return nil, err
-	}
-	return ownAnswer{}, nil
+	return s.endExport(r, err)
 }
 
 // StateExport writes a region's state once, as the lines of GET /admin/v1/audit.

@@ -10,7 +10,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
 	"slices"
 
@@ -176,9 +175,7 @@ func (s *Server) readPart(w http.ResponseWriter, q *http.Request) (*grantimport.
 
 // exportGrants writes the grants of one consistent state. A file without the trailer is incomplete.
 func (s *Server) exportGrants(w http.ResponseWriter, q *http.Request) (any, error) {
-	began := false
 	err := s.exportView(w, q, exportStall, func(ctx context.Context, r consensus.Reader, out io.Writer) error {
-		began = true
 		w.Header().Set("Content-Type", "text/csv; charset=utf-8")
 		w.Header().Set("Trailer", exportSummary)
 		e := grantimport.Exporter{
@@ -192,11 +189,5 @@ func (s *Server) exportGrants(w http.ResponseWriter, q *http.Request) (any, erro
 		}
 		return failed
 	})
-	if err != nil && !began {
-		return nil, err
-	}
-	if err != nil {
-		s.Logger.WarnContext(q.Context(), "the export of grants was interrupted", slog.String("error", err.Error()))
-	}
-	return ownAnswer{}, nil
+	return s.endExport(q, err)
 }

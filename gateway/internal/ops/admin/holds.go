@@ -22,13 +22,14 @@ func (s *Server) listInDoubt(_ http.ResponseWriter, q *http.Request) (any, error
 	out := admin.HoldsInDoubt{Holds: []admin.HoldInDoubt{}}
 	err := s.readState(q.Context(), func(v ledger.View) error {
 		return v.VisitOpen(ledger.OpenVisitors{Holds: func(h *ledger.HoldRecord) bool {
-			if h.State == hold.InDoubt {
+			out.More = h.State == hold.InDoubt && len(out.Holds) == inDoubtMax
+			if h.State == hold.InDoubt && !out.More {
 				out.Holds = append(out.Holds, admin.HoldInDoubt{
 					HoldID: h.ID, PaymentID: h.PaymentID, Origin: h.Origin, Payer: h.PayerName, Amount: h.Amount.String(),
 					Placed: h.Placed, DecideBy: h.DecideBy, Forced: h.Forced,
 				})
 			}
-			return len(out.Holds) < inDoubtMax
+			return !out.More
 		}})
 	})
 	return out, err

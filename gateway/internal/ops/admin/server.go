@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -172,6 +173,7 @@ type pacedExport struct {
 	yield func() error
 
 	reads, lines, yielded int64
+	hasBegun              bool
 	err                   error
 }
 
@@ -194,6 +196,7 @@ func (e *pacedExport) Write(p []byte) (int, error) {
 	}
 	e.setDeadline(time.Now().Add(e.stall))
 	defer e.setDeadline(time.Time{}) // HTTP/2 also enforces a deadline between writes.
+	e.hasBegun = true
 	return e.w.Write(p)
 }
 
@@ -201,8 +204,12 @@ func (e *pacedExport) setDeadline(at time.Time) {
 	_ = http.NewResponseController(e.w).SetWriteDeadline(at) // It fails only without a connection.
 }
 
+// errBrokenOff marks the error of an export whose response had begun.
+var errBrokenOff = errors.New("the export was interrupted")
+
 // exportView calls write with the region's newest state. The export ends early if a write takes longer than stall, or
-// if its view keeps the node from installing a snapshot.
+// if its view keeps the node from installing a snapshot. A response that has begun is then broken off, so that no
+// client takes a part for the whole.
 func (s *Server) exportView(
 	w http.ResponseWriter, q *http.Request, stall time.Duration,
 	write func(context.Context, consensus.Reader, io.Writer) error,
@@ -211,11 +218,12 @@ func (s *Server) exportView(
 	defer cancel()
 	waiting := time.AfterFunc(stall, cancel)
 	defer waiting.Stop()
-	return s.Log.Read(ctx, func(r consensus.Reader) error {
+	e := &pacedExport{w: w, stall: stall}
+	err := s.Log.Read(ctx, func(r consensus.Reader) error {
 		waiting.Stop()
 		job := leader.BeginJob(s.Log, "export "+q.URL.Path, "导出 "+q.URL.Path)
 		defer job.End()
-		e := &pacedExport{Reader: r, w: w, stall: stall}
+		e.Reader = r
 		e.yield = func() error {
 			if view, ok := r.(interface{ IsReplaced() bool }); ok && view.IsReplaced() {
 				cancel()
@@ -226,6 +234,23 @@ func (s *Server) exportView(
 		defer func() { e.setDeadline(time.Now().Add(stall)) }() // for the rest of the response
 		return write(ctx, e, e)
 	})
+	if err == nil || !e.hasBegun {
+		return err
+	}
+	_ = http.NewResponseController(w).Flush() // The client then knows that it has reached the node.
+	e.setDeadline(time.Unix(1, 0))
+	return fmt.Errorf("%w: %w", errBrokenOff, err)
+}
+
+// endExport returns the handler's result after exportView has written a file.
+func (s *Server) endExport(q *http.Request, err error) (any, error) {
+	if errors.Is(err, errBrokenOff) {
+		s.Logger.WarnContext(q.Context(), "failed to send a complete export", slog.String("path", q.URL.Path),
+			slog.String("error", err.Error()))
+	} else if err != nil {
+		return nil, err
+	}
+	return ownAnswer{}, nil
 }
 
 // exportWithArchives is exportView for exports that also read payment archives.

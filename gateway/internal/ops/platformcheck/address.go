@@ -66,7 +66,7 @@ func (c *checker) send(ctx context.Context, path, body string, signed bool) answ
 		return answer{err: err}
 	}
 	a := answer{status: got.StatusCode, header: got.Header, sent: sent, came: c.Clock()}
-	a.body, err = io.ReadAll(io.LimitReader(got.Body, answerMax))
+	a.body, err = io.ReadAll(http.MaxBytesReader(nil, got.Body, answerMax))
 	if err = errors.Join(err, got.Body.Close()); err != nil {
 		return answer{err: err}
 	}

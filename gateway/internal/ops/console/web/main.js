@@ -169,8 +169,16 @@ function drawMain(o) {
   const age = formatSpan(Date.now() - (page.answer?.received || state.received));
   const roles = page.roles?.map(nameTerm).join(t("或", " or "));
   const covered = o.troubles.filter((trouble) => page.covers?.includes(trouble.code));
-  const save = () =>
+  const save = () => {
+    if (page.isCut?.(o)) {
+      state.notice = t(
+        "列表不完整，因此未导出。请缩小范围，或先处理已列出的事项。",
+        "Nothing was exported, because the list is incomplete. Narrow it, or resolve the listed items first.",
+      );
+      return drawApp();
+    }
     saveSheet(`gongji-${o.region}-${page.id}-${formatTime(o.at).replace(/\D/g, "")}`, page.listRows(o));
+  };
   return h(
     isOld() ? "main.old" : "main",
     { id: page.id },

@@ -11,6 +11,7 @@
  * @property {() => unknown} [follow] is called after each new overview
  * @property {(o: api.Overview) => import("./dom.js").Child} draw
  * @property {(o: api.Overview) => (string | number | undefined)[][]} listRows for the export, the header first
+ * @property {(o: api.Overview) => boolean | undefined} [isCut] whether a limit has left rows out
  */
 
 /** The address of the node's admin API. Behind a reverse proxy, it can have a path prefix. */

@@ -292,6 +292,7 @@ export const find = {
       ],
     ];
   },
+  isCut: () => answer.value?.more,
   listRows: () => [
     [
       t("支付编号", "Payment"),

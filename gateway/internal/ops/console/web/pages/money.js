@@ -331,5 +331,6 @@ export const money = {
     h("div.stack", {}, drawTables(o)),
     drawMonthChoice(),
   ],
+  isCut: (o) => o.held_cut || answer.value?.[1].more_irregular,
   listRows: (o) => listTables(o).flatMap((x) => [[x.title], x.header, ...x.rows.map((row) => row.map(exportCell))]),
 };

@@ -119,6 +119,7 @@ export const work = {
   load,
   follow: () => isAttended() && !answer.busy && Date.now() - loaded > loadEvery && load(),
   draw: () => [drawProgress(answer), answer.value && drawWork(answer.value)],
+  isCut: () => answer.value?.more,
   listRows: () => [
     [
       t("开始时间", "Since"),
