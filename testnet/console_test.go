@@ -108,6 +108,9 @@ func TestConsoleInBrowser(t *testing.T) {
 		b.takePictures(page)
 		b.checkExport(text)
 	}
+	b.visit("money") // R-47: totals that a limit has cut are not exported.
+	b.await(`((await import(new URL("state.js", $("script[type=module]").src))).state.overview.held_cut = true) &&
+		!(window.saved = null) && !$("#export").click() && !saved && $("main").textContent.includes("未导出")`)
 	n.enter(b, "zhao")
 	b.visit("audit")
 	b.see("table", markup, "投诉 17")

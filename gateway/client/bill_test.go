@@ -2,12 +2,14 @@ package client_test
 
 import (
 	"compress/gzip"
+	"context"
 	"errors"
 	"io"
 	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"gongji/gateway/client"
 )
@@ -64,5 +66,31 @@ func TestBillSaysWhetherItsDayIsOver(t *testing.T) {
 		if err != nil || (bill.DayOver == nil) != (said == "") || said != "" && *bill.DayOver != (said == "true") {
 			t.Errorf("%q: %v, %v", said, bill.DayOver, err)
 		}
+	}
+}
+
+// TestResponsesAboveTheUsualLimit (R-47): a bill of that size is whole, and any other response fails, although its
+// beginning is valid.
+func TestResponsesAboveTheUsualLimit(t *testing.T) {
+	t.Parallel()
+	const limit = 16 << 20
+	row := "支付,2026-11-20 10:00:51,0.00,0.00," + strings.Repeat("x", 1<<10) + "\r\n"
+	long := strings.Replace(wholeBill, paidRow, paidRow+strings.Repeat(row, limit/len(row)+1), 1)
+	var file strings.Builder
+	c := newClientInProcess(t, inProcess(answerJSON(long)), "http://node")
+	err := c.WriteDailyBill(t.Context(), &file, client.BillQuery{Day: "2026-11-20"})
+	if err != nil || file.String() != long {
+		t.Errorf("%d of %d bytes, %v", file.Len(), len(long), err)
+	}
+	for size, want := range map[int]error{limit: nil, limit + 1: client.ErrAnswer} {
+		const info = `{"region":"110000"}`
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond) // for one attempt
+			defer cancel()
+			padded := answerJSON(info + strings.Repeat(" ", size-len(info)))
+			if _, err := newClientInProcess(t, inProcess(padded), "http://node").Info(ctx); !errors.Is(err, want) {
+				t.Errorf("%d bytes: %v", size, err)
+			}
+		})
 	}
 }

@@ -166,6 +166,8 @@ func TestEvidenceVerify(t *testing.T) {
 				c.t.Errorf("no %q in %s", want, text)
 			}
 		}
+		c.verify(command.StatusDoubtful, c.bundle, append(c.trust, "--body", c.bundle)...)
+		c.verify(command.StatusDoubtful, c.bundle, append(c.trust, "--person", "01:110101199001011237:张三:110000")...)
 		other := "key-hospital=" + base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{4}, 65))
 		c.verify(command.StatusRefused, c.bundle, append(c.trust, "--platform", other)...)
 		if text = c.verify(command.StatusDoubtful, c.bundle, c.later...); !strings.Contains(text, "! ") {

@@ -265,6 +265,17 @@ def test_a_bill_is_fetched_until_it_is_whole(start: Start) -> None:
     assert Client([node.url], KEY).daily_bill(date(2026, 11, 20)) == BILL.encode()
 
 
+def test_a_bill_is_whole_up_to_its_limit_and_rejected_above(start: Start) -> None:
+    def lengthen(size: int) -> bytes:
+        row = f"支付,2026-11-20 10:00:51,0.00,0.00,{'x' * (1 << 16)}\r\n".encode()
+        return BILL.encode().replace(PAID.encode(), PAID.encode() + row * (size // len(row) + 1))
+
+    head, long = b"HTTP/1.0 200 OK\r\n\r\n", lengthen(16 << 20)
+    node = start(head + lengthen(256 << 20), head + long)
+    is_the_second = Client([node.url], KEY).daily_bill(date(2026, 11, 20)) == long
+    assert is_the_second
+
+
 def test_a_bill_says_whether_its_day_is_over(start: Start) -> None:
     headers = ["Gongji-Day-Over: true", "Gongji-Day-Over: false", "Server: old"]
     client = Client([start(*(answer(200, BILL, header) for header in headers)).url], KEY)

@@ -56,12 +56,14 @@ func (c *clearingInstruct) Run(ctx context.Context, p *cli.Program) error {
 // printList prints the warnings last, where a long list cannot push them off the screen.
 func printList(p *cli.Program, list *admin.PaymentList, file string) error {
 	var lines []string
+	var verdict error
 	say := func(t bilingual.Text) { lines = append(lines, p.Out.SayLines(t.EN, t.ZH)...) }
 	switch {
 	case len(list.Payments) > 0:
 		say(bilingual.Format(listSavedEN, listSavedZH, file, len(list.Payments), list.Total))
 	case len(list.LeftOut) > 0:
 		say(bilingual.Format("No transfer can be paid now, so no file was written.", "目前没有可支付的划款，未生成文件。"))
+		verdict = cli.ErrRefused
 	default:
 		say(bilingual.Format(
 			"This region has no unpaid transfer, so no file was written. See gateway clearing show.",
@@ -90,7 +92,7 @@ func printList(p *cli.Program, list *admin.PaymentList, file string) error {
 	for i := range lines {
 		lines[i] = cli.DropControls(lines[i])
 	}
-	return p.Print("%s\n", strings.Join(lines, "\n"))
+	return errors.Join(p.Print("%s\n", strings.Join(lines, "\n")), verdict)
 }
 
 const (

@@ -151,6 +151,12 @@ func (e *verifyBundle) Run(p *cli.Program) error {
 	if r == nil {
 		r = &evidence.Report{}
 	}
+	if e.Person != "" && r.Persons == 0 || len(e.Body) > 0 && r.Bodies == 0 {
+		r.Doubts = append(r.Doubts, evidence.Line{
+			Time: r.Prepared, Region: r.Region,
+			EN: "the bundle does not confirm the given person or body", ZH: "证据包不能证实所给的人员或请求体",
+		})
+	}
 	return e.printResult(p, evidenceResult{
 		path: e.File, wrong: wrong, doubts: r.Doubts, report: func() error { return e.printReport(p, r) },
 		fields: map[string]any{

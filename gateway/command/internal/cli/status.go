@@ -30,9 +30,8 @@ var ErrWaits = Errorf("the operation has not run yet: a second person must appro
 
 // Errors of the checks of evidence.
 var (
-	// ErrDoubtful: everything verifies, but a key that signed was revoked afterwards, or an archive was missing when the
-	// bundle was made.
-	ErrDoubtful = Errorf("the evidence is valid, but a signing key was revoked later or an archive was missing")
+	// ErrDoubtful: everything verifies, but a doubt remains, such as a later revocation or a missing archive.
+	ErrDoubtful = Errorf("the evidence is valid, but has the doubts shown above")
 	// ErrUnjudged: nothing is known to be wrong, but none of the given directories has the key of a signature.
 	ErrUnjudged = Errorf("cannot verify the evidence with these directories: pass every directory version with " +
 		"--directory")

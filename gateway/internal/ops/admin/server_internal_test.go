@@ -2,7 +2,9 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -42,5 +44,42 @@ func TestExportToSlowClient(t *testing.T) {
 	}
 	if err := <-ended; err == nil {
 		t.Error("the export ended without an error though nobody read it")
+	}
+}
+
+// TestFailedExportIsBrokenOff: a client that ignores trailers, as curl does, must not see an orderly end either.
+func TestFailedExportIsBrokenOff(t *testing.T) {
+	t.Parallel()
+	s := &Server{Deps: Deps{Log: emptyLog{}, Logger: slog.New(slog.DiscardHandler)}}
+	for _, isHTTP2 := range []bool{false, true} {
+		server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+			err := s.exportView(w, q, time.Minute, func(_ context.Context, _ consensus.Reader, out io.Writer) error {
+				if q.URL.Path == "/early" {
+					return context.Canceled
+				}
+				_, failed := io.WriteString(out, "a whole line\n")
+				if q.URL.Path == "/late" {
+					return context.Canceled
+				}
+				return failed
+			})
+			if _, err = s.endExport(q, err); err != nil {
+				w.WriteHeader(http.StatusServiceUnavailable)
+			}
+		}))
+		server.EnableHTTP2 = isHTTP2
+		server.StartTLS()
+		t.Cleanup(server.Close)
+		for path, wantWhole := range map[string]bool{"/whole": true, "/early": false, "/late": false} {
+			q, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL+path, nil)
+			response, err := server.Client().Do(q)
+			if err == nil {
+				_, err = io.ReadAll(response.Body)
+				err = errors.Join(err, response.Body.Close())
+			}
+			if isWhole := err == nil && response.StatusCode == http.StatusOK; isWhole != wantWhole {
+				t.Errorf("%s, HTTP/2 %t: the response is whole: %t (%v)", path, isHTTP2, isWhole, err)
+			}
+		}
 	}
 }

@@ -380,6 +380,13 @@ class ClientTest {
   }
 
   @Test
+  void aBillAboveTheLimitOfOtherResponsesIsWhole() throws IOException {
+    String row = "支付,2026-11-20 10:00:51,0.00,0.00," + "x".repeat(1 << 10) + "\r\n";
+    String bill = BILL.replace(PAID, PAID + row.repeat(16 << 10));
+    assertTrue(bill.equals(new String(client(node(answer(200, bill, ""))).dailyBill(DAY), UTF_8)));
+  }
+
+  @Test
   void aBillSaysWhetherItsDayIsOver() throws IOException {
     var client = client(node(answer(200, BILL, "Gongji-Day-Over: true\r\n"),
         answer(200, BILL, "Gongji-Day-Over: false\r\n"), answer(200, BILL, "")));
