@@ -33,6 +33,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/internal/bilingual"
+	"gongji/internal/yamltext"
 )
 
 // FileMax is how large a configuration file may be, in bytes.
@@ -396,20 +397,27 @@ const keyDelimiter = "\x00"
 // Read reads the file over the defaults, and drops the retired keys. Relative paths stay, and nothing is
 // validated. Load is what a node uses.
 func Read(path string) (Config, error) {
-	k := koanf.New(keyDelimiter)
 	text, err := readText(path)
-	if err == nil {
-		err = k.Load(fileText(text), yaml.Parser())
-	}
 	if err != nil {
 		return Config{}, fmt.Errorf("%w: %s: %w", ErrInvalid, path, err)
 	}
-	retired := dropRetired(k)
-	if err = rejectFractions("", k.Raw()); err != nil {
-		return Config{}, fmt.Errorf("%w: %s: %w", ErrInvalid, path, addLines(text, err))
+	c, err := decode(text)
+	if err != nil {
+		return Config{}, fmt.Errorf("%w: %s: %w", ErrInvalid, path, cmp.Or(yamltext.Check(text), addLines(text, err)))
 	}
-	c := Default()
-	err = k.UnmarshalWithConf("", &c, koanf.UnmarshalConf{
+	return c, nil
+}
+
+func decode(text []byte) (Config, error) {
+	k, c := koanf.New(keyDelimiter), Default()
+	if err := k.Load(fileText(text), yaml.Parser()); err != nil {
+		return c, err
+	}
+	retired := dropRetired(k)
+	if err := rejectFractions("", k.Raw()); err != nil {
+		return c, err
+	}
+	err := k.UnmarshalWithConf("", &c, koanf.UnmarshalConf{
 		Tag: "yaml",
 		DecoderConfig: &mapstructure.DecoderConfig{
 			ErrorUnused: true, IgnoreUntaggedFields: true,
@@ -418,7 +426,7 @@ func Read(path string) (Config, error) {
 		},
 	})
 	if err != nil {
-		return Config{}, fmt.Errorf("%w: %s: %w", ErrInvalid, path, addLines(text, explainDecoding(err)))
+		return c, explainDecoding(err)
 	}
 	c.misleading, c.retired = findMisleading(text, c), retired
 	return c, nil

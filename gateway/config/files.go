@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 
 	yamlv3 "go.yaml.in/yaml/v3"
+
+	"gongji/internal/yamltext"
 )
 
 // SharedFiles returns the settings that name a file which every node of the region may have, by a name that suits a
@@ -63,6 +65,7 @@ func (c Config) EncodeChanges() ([]byte, error) {
 		return nil, fmt.Errorf("config: %w", err)
 	}
 	dropEqual(&own, &usual)
+	yamltext.Quote(&own)
 	return yamlv3.Marshal(&own)
 }
 

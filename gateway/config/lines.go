@@ -3,6 +3,7 @@ package config
 // This file adds line numbers to the errors of a file. The decoder only knows the keys.
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"gongji/internal/bilingual"
+	"gongji/internal/yamltext"
 )
 
 // keyLines has the line of each key, named as in errors: timing.drain, or peers[0].id.
@@ -60,5 +62,5 @@ func locate(path string, invalid error) error {
 		return invalid
 	}
 	list := bilingual.Edit(invalid, func(s string) string { return strings.TrimPrefix(s, ErrInvalid.Error()) })
-	return fmt.Errorf("%w%w", ErrInvalid, addLines(text, list))
+	return errors.Join(fmt.Errorf("%w%w", ErrInvalid, addLines(text, list)), yamltext.Check(text))
 }

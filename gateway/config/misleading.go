@@ -1,7 +1,7 @@
 package config
 
 // This file finds values that are valid but do not mean what they appear to mean. Earlier releases have accepted them,
-// so they are no errors of Load: a node with data must still start.
+// so they are no errors of Load: a backup must still be restored.
 
 import (
 	"bytes"
@@ -18,6 +18,7 @@ import (
 
 	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
+	"gongji/internal/yamltext"
 )
 
 // Misleading is a value in the file that does not mean what it appears to mean. Its texts quote no path or address.
@@ -44,6 +45,12 @@ func (c Config) RejectMisleading() error {
 	return p.err()
 }
 
+// RejectMisleadingTexts is RejectMisleading for region.yaml, whose values are all texts.
+func RejectMisleadingTexts(text []byte) error {
+	r := reviewer{onlyTexts: true}
+	return errors.Join(lists.Map(r.review(text), Misleading.explain)...)
+}
+
 // misleadingMax keeps a status readable.
 const misleadingMax = 20
 
@@ -53,10 +60,20 @@ type reviewer struct {
 	lines  []string
 	unused []unusedKeys
 	found  []Misleading
+
+	onlyTexts bool
 }
 
 func findMisleading(text []byte, c Config) []Misleading {
-	r := reviewer{lines: strings.Split(string(text), "\n"), unused: c.listUnused()}
+	r, fix := reviewer{unused: c.listUnused()}, yamltext.Fix()
+	for _, t := range yamltext.Find(text) {
+		r.add(t.Line, t.Character, fix.EN, fix.ZH)
+	}
+	return r.review(text)
+}
+
+func (r *reviewer) review(text []byte) []Misleading {
+	r.lines = strings.Split(string(text), "\n")
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	var first yaml.Node
 	if decoder.Decode(&first) != nil || len(first.Content) == 0 {
@@ -127,6 +144,9 @@ func (r *reviewer) visit(key string, n *yaml.Node, usual any) {
 	case r.isContinued(key, n):
 		r.add(n.Line, key, "the next line is read as a part of this value: correct its indentation, or add its colon",
 			"下一行被当作此取值的一部分：请更正其缩进，或补上冒号")
+	case r.onlyTexts:
+		en, zh := explainText(key, n.Value)
+		r.add(n.Line, key, en, zh)
 	default:
 		en, zh := r.explainScalar(key, n, formatScalar(usual))
 		r.add(n.Line, key, en, zh)
@@ -222,8 +242,8 @@ func explainNumber(key string, n *yaml.Node, usual string, isZero bool) (string,
 var (
 	anyKey        = regexp.MustCompile(``)
 	statementKeys = regexp.MustCompile(`^adapter\.(postgres|mysql)\.(account|take|give|premium_paid|pay_premium)$`)
-	pathKeys      = regexp.MustCompile(`[._](file|dir|target)$`)
-	folderKeys    = regexp.MustCompile(`[._](dir|target)$`)
+	pathKeys      = regexp.MustCompile(`[._](file|dir|target)$|^safe$`)
+	folderKeys    = regexp.MustCompile(`[._](dir|target)$|^safe$`)
 	targetKeys    = regexp.MustCompile(`[._]target$`)
 )
 

@@ -77,6 +77,9 @@ const loginpace = "internal/loginpace"
 // bilingual is the package for texts and errors in both languages, which every folder may import.
 const bilingual = "internal/bilingual"
 
+// yamltext is the check that all readers of YAML share.
+const yamltext = "internal/yamltext"
+
 // daemon is the package that programs use to talk to systemd, and to tune their process.
 const daemon = "internal/daemon"
 
@@ -253,7 +256,7 @@ func checkFolderImport(f *File, imported string, allowed map[string][]string) []
 	}
 	from, _, _ := strings.Cut(f.Path, "/")
 	to, _, _ := strings.Cut(target, "/")
-	shared := []string{freeport, leaktest, midnight, daemon, loginpace, bilingual}
+	shared := []string{freeport, leaktest, midnight, daemon, loginpace, bilingual, yamltext}
 	if slices.Contains(allowed[from], to) || slices.Contains(shared, target) {
 		return nil
 	}

@@ -4,6 +4,7 @@ package device
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -14,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"gongji/gateway/usage"
+	"gongji/internal/yamltext"
 	"gongji/testnet/topology"
 )
 
@@ -80,7 +82,7 @@ func readStart(path string, limit int64) ([]byte, error) {
 
 func readYAML(path string, settings topology.Settings) error {
 	raw, err := readStart(path, settingsMax+1)
-	if err != nil {
+	if err = cmp.Or(err, yamltext.Check(raw)); err != nil {
 		return err
 	}
 	decoder := yaml.NewDecoder(bytes.NewReader(raw))

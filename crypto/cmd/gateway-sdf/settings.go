@@ -19,6 +19,7 @@ import (
 
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sdf"
+	"gongji/internal/yamltext"
 )
 
 const (
@@ -68,6 +69,9 @@ func decodeSettings(path string, s *settings) error {
 	}
 	if len(text) > settingsMax {
 		return errors.New("the file is larger than 64 KiB / 文件超过 64 KiB")
+	}
+	if err = yamltext.Check(text); err != nil {
+		return err
 	}
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	decoder.KnownFields(true)

@@ -15,6 +15,7 @@ import (
 
 	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
+	"gongji/internal/yamltext"
 )
 
 // FileMax is the size limit of a mapping file in bytes.
@@ -176,6 +177,9 @@ func (d Decision) Expect(values ...string) error {
 // reviewed. Fields, codes and units are checked when a file is read.
 func Parse(text []byte, command string) (Mapping, error) {
 	m := Mapping{Reviewed: true}
+	if err := yamltext.Check(text); err != nil {
+		return m, fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	decoder.KnownFields(true)
 	var err error
@@ -216,6 +220,7 @@ func (m *Mapping) Encode(questions []*Question) ([]byte, error) {
 	if err := root.Encode(m); err != nil {
 		return nil, fmt.Errorf("mapping: %w", err)
 	}
+	yamltext.Quote(&root)
 	for _, q := range questions {
 		annotate(&root, q.Proposal()[0].path(), "CHECK: "+q.listAnswers())
 	}

@@ -13,6 +13,7 @@ import (
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/yamltext"
 )
 
 // Read reads a document, in canonical order and valid, in whatever encoding it was saved. The error is a *ProblemsError
@@ -20,7 +21,8 @@ import (
 // is told with its line.
 func Read(data []byte) (policy.Rules, error) { return read(data, true) }
 
-func read(data []byte, needsYear bool) (policy.Rules, error) {
+// read accepts what earlier releases did, unless isNew is set.
+func read(data []byte, isNew bool) (policy.Rules, error) {
 	r := &reader{}
 	if len(data) > DocumentMax {
 		value{&yaml.Node{}, "", r}.refusef("has more than %d bytes", "超过%d字节", DocumentMax)
@@ -31,11 +33,16 @@ func read(data []byte, needsYear bool) (policy.Rules, error) {
 		r.addProblem(&yaml.Node{}, "", "is neither UTF-8 nor GBK: save it as UTF-8", "既不是UTF-8也不是GBK编码：请另存为UTF-8")
 		return policy.Rules{}, r.err()
 	}
+	if isNew {
+		for _, t := range yamltext.Find(text) {
+			r.addProblem(&yaml.Node{Line: t.Line}, t.Character, yamltext.Fix().EN, yamltext.Fix().ZH)
+		}
+	}
 	root := r.parseYAML(text)
 	if root == nil {
 		return policy.Rules{}, r.err()
 	}
-	d := &document{reader: r, lines: map[string]*yaml.Node{}, needsYear: needsYear}
+	d := &document{reader: r, lines: map[string]*yaml.Node{}, needsYear: isNew}
 	d.rules.AnnualShare = money.NoShare
 	value{root, "", r}.readMapping(d.fields())
 	d.checkSources(root)

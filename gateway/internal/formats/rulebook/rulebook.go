@@ -117,10 +117,10 @@ func Document(region string) ([]byte, error) {
 // ReadFile reads a document from a file. Errors: those of Read and of the file system.
 func ReadFile(path string) (policy.Rules, error) { return readFile(path, true) }
 
-// ReadEarlierFile is ReadFile, but accepts a premium without its year, as earlier releases did.
+// ReadEarlierFile is ReadFile, but accepts a premium without its year and stray punctuation, as earlier releases did.
 func ReadEarlierFile(path string) (policy.Rules, error) { return readFile(path, false) }
 
-func readFile(path string, needsYear bool) (policy.Rules, error) {
+func readFile(path string, isNew bool) (policy.Rules, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return policy.Rules{}, fmt.Errorf("rulebook: %w", err)
@@ -129,7 +129,7 @@ func readFile(path string, needsYear bool) (policy.Rules, error) {
 	if err = errors.Join(err, f.Close()); err != nil {
 		return policy.Rules{}, fmt.Errorf("rulebook: %w", err)
 	}
-	return read(data, needsYear)
+	return read(data, isNew)
 }
 
 // LoadBuiltIn reads the built-in document of a region, or of National; policy.ErrNoRules for another.
