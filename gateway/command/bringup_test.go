@@ -3,6 +3,7 @@ package command_test
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"fmt"
 	"io/fs"
 	"net/http"
@@ -16,11 +17,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/federation/kafkabus"
 	"gongji/gateway/command"
-	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/directorywatch"
+	"gongji/gateway/internal/formats/papers"
+	"gongji/gateway/internal/simtest/oldregion"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/internal/freeport"
 )
@@ -38,7 +41,6 @@ const (
 	asAuthority = " --office @office --keys @authority --kek-file @authority.kek"
 	onlineLine  = "office publish --office @office"
 	publishLine = onlineLine + " --offline"
-	joinLine    = "region join @110000 --office @office --officers @chen.card,@lin.card"
 )
 
 func signAs(who string) string {
@@ -111,11 +113,31 @@ func (r *trial) copyChanged(from, to, old, replaced string) {
 	r.write(to, strings.Replace(string(text), old, replaced, 1))
 }
 
+// newOldRegion describes a region of one node that was set up by hand.
+func (r *trial) newOldRegion(code string) oldregion.Region {
+	return oldregion.Region{
+		Dir: r.dir, Code: code, Nodes: []string{"n1"}, Host: "127.0.0.1", Run: r.output,
+	}
+}
+
+// output returns what a successful command prints.
+func (r *trial) output(line string) string {
+	r.t.Helper()
+	return strings.TrimSuffix(r.must(line), "<nil>")
+}
+
 // initRegion makes a region that is never started, and returns the fingerprint of its request.
 func (r *trial) initRegion(code string) string {
 	r.t.Helper()
-	said := r.must(fmt.Sprintf("region init %s --name R%[1]s --nodes n1 --brokers k.example:1 --out @%[1]s", code), "指纹 ")
-	return regexp.MustCompile(`指纹 \S+`).FindString(said)
+	r.newOldRegion(code).Create(r.t)
+	var identity struct {
+		Offer federation.Member `json:"offer"`
+		CSR   []byte            `json:"csr"`
+	}
+	r.check(json.Unmarshal(r.readFile(code+"/request.json"), &identity))
+	text, err := json.Marshal(identity)
+	r.check(err)
+	return "指纹 " + papers.Fingerprint(emm.New(), text)
 }
 
 // TestOfficeTakesTwo: nothing comes into force that two holders have not signed as it stands.
@@ -149,50 +171,43 @@ func TestOfficeTakesTwo(t *testing.T) {
 	r.must(publishLine, "version 1")
 
 	r.must(admit("350100"), r.initRegion("350100"))
-	r.mustRefuse(strings.Replace(joinLine, "110000", "350100", 1), "does not list the keys")
 	r.must(signAs("a"), "3 members, 3 pairs")
 	r.must(signAs("b"))
 	r.must(publishLine, "version 2")
 }
 
-// TestRegionInit: nodes on hosts of their own get TLS on all listeners, and a platform cannot pass for one of them.
-func TestRegionInit(t *testing.T) {
+// TestRegionCert: a platform cannot pass for a node, and only the owner can read the files of a new region.
+func TestRegionCert(t *testing.T) {
 	t.Parallel()
-	r := &trial{t: t, dir: t.TempDir()}
-	const line = "region init 110000 --name 北京市 --out @r --brokers k.example:9093 --nodes "
-	for nodes, want := range map[string]string{
-		"a,a": "unique IDs", "../a": "use ID", "a=h:1": "--port", "a,b=127.0.0.1": "loopback",
-		"a --port 65535": "listen.admin", "a --user u": "password_file", "a --platform @none": "cannot be read",
-	} {
-		r.mustRefuse(line+nodes, want)
-	}
-	r.must(line + "bj1,bj2=192.0.2.2,bj3=2001:db8::3") // so the refusals have left nothing
-	r.mustRefuse(line+"bj1", "will not be overwritten")
-	r.must("region cert @r hospital --platform --out @r/hospital")
+	f := newFounding(t)
+	f.must("region create @region.yaml --dir @n1")
+	const issue = "region cert @safe --safe-passphrase-file @safe.phrase "
+	f.must(issue + "hospital --platform --out @safe/hospital")
+	f.must(issue + "n3 --host n3,192.0.2.2,2001:db8::3 --out @safe/n3")
 	verify := func(pair, ca, host string) error {
-		c, err := tls.LoadX509KeyPair(r.path(pair+".crt"), r.path(pair+".key"))
-		r.check(err)
+		c, err := tls.LoadX509KeyPair(f.path(pair+".crt"), f.path(pair+".key"))
+		f.check(err)
 		o := x509.VerifyOptions{DNSName: host, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
-		o.Roots, err = textfile.ReadCertPool(r.path("r/bj1/" + ca))
-		r.check(err)
+		o.Roots, err = textfile.ReadCertPool(f.path("safe/authority/" + ca))
+		f.check(err)
 		_, err = c.Leaf.Verify(o)
 		return err
 	}
-	c, err := config.Read(r.path("r/bj1/gateway.yaml"))
-	r.check(err)
-	for id, host := range map[string]string{"bj1": "bj1", "bj2": "192.0.2.2", "bj3": "2001:db8::3"} {
-		r.check(verify("r/"+id+"/node", c.TLS.CAFile, host))
+	for _, host := range []string{"n3", "192.0.2.2", "2001:db8::3"} {
+		f.check(verify("safe/n3/node", "ca.crt", host))
 	}
-	r.check(verify("r/hospital/client", c.APITLS.ClientCAFile, ""))
-	if verify("r/hospital/client", c.TLS.CAFile, "") == nil {
+	f.check(verify("safe/hospital/client", "platforms-ca.crt", ""))
+	if verify("safe/hospital/client", "ca.crt", "") == nil {
 		t.Error("a platform passes for a node")
 	}
-	r.check(filepath.Walk(r.path("r"), func(path string, info fs.FileInfo, err error) error {
-		if err == nil && info.Mode()&0o077 != 0 {
-			t.Errorf("%s is other users can access", path)
-		}
-		return err
-	}))
+	for _, folder := range []string{"safe", "n1"} {
+		f.check(filepath.Walk(f.path(folder), func(path string, info fs.FileInfo, err error) error {
+			if err == nil && info.Mode()&0o077 != 0 && !strings.HasSuffix(path, ".request") {
+				t.Errorf("other users can access %s", path)
+			}
+			return err
+		}))
+	}
 }
 
 // joinRegion brings 110000 as far as its check, with brokers that ask for a login and rights.
@@ -204,19 +219,17 @@ func (r *trial) joinRegion() {
 	r.t.Cleanup(brokers.Close)
 	r.brokers = brokers.ListenAddrs()[0]
 	r.copyOfficers(&officersOfOldRegion)
-	r.must(fmt.Sprintf("region init 110000 --name B --nodes n1=127.0.0.1 --port %d --brokers %s", freeport.Base(r.t),
-		brokers.ListenAddrs()[0]) + " --user bj --password-file @two --out @110000")
-	r.mustRefuse("check --config @110000/n1/gateway.yaml", "Run gateway region join")
+	region := r.newOldRegion("110000")
+	region.Port, region.Files = freeport.Base(r.t), map[string]string{"kafka-password": string(r.readFile("two"))}
+	region.Settings = fmt.Sprintf("kafka:\n  brokers: [%q]\n", r.brokers) +
+		"  sasl: {mechanism: plain, user: bj, password_file: kafka-password}\nadapter:\n  kind: embedded\nrules_file: \"\""
+	region.Create(r.t)
 	r.initRegion("310000")
 	r.must("office admit @110000/request.json @310000/request.json --region 110000,310000 --with all" + asAuthority)
 	r.must(signAs("a"))
 	r.must(signAs("b"))
-	r.mustRefuse(joinLine, "wait for gateway office publish")
 	r.must(publishLine)
-	r.mustRefuse(strings.Replace(joinLine, "@lin", "@chen", 1), "two security officers")
-	r.must(joinLine)
-	r.must(joinLine)
-	r.mustRefuse("region join @110000 --office @office --officers @lin.card,@chen.card", "will not be overwritten")
+	oldregion.Join(r.t, r.dir, "110000", "chen.card", "lin.card")
 }
 
 // TestNodeCheck: each mistake of an operator is found, and has a cure.
@@ -231,6 +244,8 @@ func TestNodeCheck(t *testing.T) {
 	_, _ = r.want("check"+good, "ok +files", "ok +tls", "ok +directory", "ok +keys", "ok +officers",
 		`warn +kafka.*topic\n.*gongji.in.310000`, "ok +core", "ok +roots .*n1, 2 of 2",
 		"warn +rules .*invented test data.*built-in", "warn +kek .*one file system.*n1/kek")
+	r.write("110000/n1/core.yaml", "")
+	_, _ = r.want("check"+good, "warn +files .*does not read these files.*core.yaml")
 	r.write("copied.yaml", builtInRules(t, "110000", `"0.60"`, `"0.55"`))
 	r.write("own.yaml", strings.ReplaceAll(builtInRules(t, "110000", "", ""), "北京示例", "第一"))
 	officers := string(r.readFile("110000/n1/operators.json"))

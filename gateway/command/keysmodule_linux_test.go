@@ -55,6 +55,7 @@ func TestCommandsUseAModule(t *testing.T) {
 	one, same, other := f.startModule("m1", "a"), f.startModule("m2", "a"), f.startModule("m3", "b")
 	authority := f.startModule("m4", "c")
 	const folder, backup = " --keys @m1 --kek-file @m1.kek", " --backup-kek-file @backup.kek"
+	f.initRegion("110000")
 	for _, step := range []struct {
 		line, want string
 		fails      bool
@@ -75,8 +76,7 @@ func TestCommandsUseAModule(t *testing.T) {
 		{"office key --out @m1.pub" + one, "already has other keys", true},
 		{line: "office key --out @m3.pub" + other},
 		{line: "office init --office @second --name CA --roots @m3.pub,@a.root" + authority},
-		{line: "region init 110000 --name 北京市 --nodes n1 --brokers 127.0.0.1:1 --out @region"},
-		{line: "office admit @region/request.json --region 110000 --office @second" + authority},
+		{line: "office admit @110000/request.json --region 110000 --office @second" + authority},
 		{line: "office sign --office @second" + other},
 	} {
 		if strings.HasPrefix(step.line, "office init") {

@@ -34,7 +34,7 @@ func TestLangFlagTranslatesHelpWhereverItStands(t *testing.T) {
 
 func TestChineseHelpFitsEightyColumns(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"", "region init", "payment find", "directory alias", "people event", "kafka needs"} {
+	for _, name := range []string{"", "region restore", "payment find", "directory alias", "people event", "kafka needs"} {
 		out, _, err := run(t, strings.Fields("--lang zh help "+name)...)
 		text, _, _ := strings.Cut(out, "示例：")
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"gongji/crypto/keyfile"
+	"gongji/crypto/sm/emm"
 	"gongji/gateway/command"
 )
 
@@ -46,26 +47,24 @@ func (f *founding) readSafe(wantEncrypted int) map[string][]byte {
 	return files
 }
 
-// TestSafePassphrase: a released region.yaml gets an unencrypted safe and a warning. A verified passphrase
-// encrypts the same keys, also after an interruption, and a wrong one changes nothing.
+// TestSafePassphrase: no safe is created without a passphrase. A verified passphrase encrypts the
+// plain keys of an earlier release, also after an interruption, and a wrong one changes nothing.
 func TestSafePassphrase(t *testing.T) {
 	t.Parallel()
 	f := newFounding(t)
 	const (
 		words, done = "the words in the envelope", "<nil>$"
-		released    = "region create @region.yaml --dir @n1"
-		create      = "region create @strict.yaml --dir @n1"
+		create      = "region create @typed.yaml --dir @n1"
 		issue       = "region cert @safe n9 --host 127.0.0.1 --out @tls"
 	)
-	f.typing(released, "(?s)safe are not encrypted.*"+done)
-	plain := f.readSafe(0)
 	f.write("phrase", "\ufeff"+words+"\r\n")
-	f.write("safe/phrase", words)
-	f.typing(issue+"0 --safe-passphrase-file @phrase", "(?s)passphrase is not used.*"+done)
-
-	f.copyChanged("region.yaml", "strict.yaml", "safe: safe", "safe: safe\nsafe_passphrase_file: safe/phrase")
-	f.mustRefuse(create, "keep the passphrase elsewhere")
-	f.copyChanged("region.yaml", "strict.yaml", "safe: safe", "safe: safe\nsafe_passphrase_file: prompt")
+	for _, inside := range []string{"safe/phrase", "n1/phrase"} {
+		f.copyChanged("region.yaml", "typed.yaml", "safe.phrase", inside)
+		f.mustRefuse(create, "keep the passphrase elsewhere")
+	}
+	f.copyChanged("region.yaml", "typed.yaml", "safe.phrase", "prompt")
+	f.mustRefuse(create, "type it in a terminal")
+	f.copyChanged("region.yaml", "typed.yaml", "safe_passphrase_file: safe.phrase\n", "")
 	f.mustRefuse(create, "type it in a terminal")
 	f.typing(create, "do not match", words, words+".")
 	for _, trivial := range []string{"", "too short", "abababababababab", "2027-01-02 13456789", "医保基金专户"} {
@@ -74,6 +73,20 @@ func TestSafePassphrase(t *testing.T) {
 	for _, untypable := range []string{words + " ", words + "\nmore", words + "\xc0"} {
 		f.typing(create, "one line", untypable, untypable)
 	}
+	if _, err := os.Stat(f.path("safe")); err == nil {
+		t.Fatal("a safe exists without a passphrase")
+	}
+	f.typing(create, "(?s)safe is encrypted.*"+done, words, words)
+
+	kek, err := keyfile.PassphraseKEK([]byte(words), keyfile.DefaultCost())
+	f.check(err)
+	plain := f.readSafe(3)
+	for name, sealed := range plain { // as release 0.6.0 left it without safe_passphrase_file
+		plain[name], err = kek.Decrypt(emm.New(), sealed)
+		f.check(err)
+		f.write(name, string(plain[name]))
+	}
+	f.typing(issue+"0", "(?s)is not encrypted.*"+done)
 	f.readSafe(0)
 	f.typing(create, "(?s)safe is encrypted.*"+done, words, words)
 	f.readSafe(3)
@@ -82,7 +95,7 @@ func TestSafePassphrase(t *testing.T) {
 	f.typing(create, "does not open", "another long passphrase")
 	f.typing(issue, "does not open", "short")
 	f.readSafe(2)
-	f.typing(released, "(?s)safe is encrypted.*"+done, words)
+	f.typing(create, "(?s)safe is encrypted.*"+done, words)
 	f.readSafe(3)
 	f.mustRefuse(issue, "--safe-passphrase-file")
 	f.must(issue + " --safe-passphrase-file @phrase")

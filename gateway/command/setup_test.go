@@ -71,8 +71,10 @@ func newFoundingWith(t *testing.T, login string, options ...kfake.Opt) *founding
 	f.must("platforms request hospital --out @hospital")
 	f.check(os.Mkdir(f.path("backup"), 0o700))
 	f.write("region.yaml", fmt.Sprintf("invitation: invite\nnodes: [n1=127.0.0.1, n2=127.0.0.1]\nport: %d\nsafe: safe\n"+
+		"safe_passphrase_file: safe.phrase\ncore: embedded\nrules: sample\n"+
 		"backup: {target: backup}\nofficers: [chen.card, lin.card]\n"+
-		"platforms: [{request: hospital/hospital.request, roles: [payments]}]\n", f.port))
+		"platforms: [{request: hospital/hospital.request, roles: [payments], institutions: all}]\n", f.port))
+	f.write("safe.phrase", "the words in the envelope")
 	return f
 }
 
@@ -363,7 +365,7 @@ func TestKafkaLoginFromTheRegion(t *testing.T) {
 		kfake.SeedTopics(1, federation.Inbox("110000").Topic()))
 	f.write("core.yaml", "adapter: {kind: embedded}\n"+
 		"kafka: {sasl: {mechanism: scram-sha-512, user: admin, password_file: secret}}\n")
-	f.copyChanged("region.yaml", "region.yaml", "safe: safe", "safe: safe\ncore: core.yaml")
+	f.copyChanged("region.yaml", "region.yaml", "core: embedded", "core: core.yaml")
 	request := printedFingerprint.FindStringSubmatch(f.must("region create @region.yaml --dir @n1"))[1]
 	f.must("office admit @n1/110000.request --offline --fingerprint " + request + asAuthority)
 	f.must(signAs("a"))
@@ -469,7 +471,12 @@ func TestRegionFileIsChecked(t *testing.T) {
 		{", lin.card", "", "list 2 to"},
 		{"n2=", "n1=", "unique IDs"},
 		{"[payments]", "[payment]", "roles"},
-		{"safe: safe", "safe: safe\nrules: rules.yaml", "FAIL +rules"},
+		{"rules: sample", "rules: rules.yaml", "rules.yaml:1: region"},
+		{"n2=127.0.0.1", "../n2", "use ID"},
+		{"n2=127.0.0.1", "n2=h:1", "set the port"},
+		{"n2=127.0.0.1", "n2=192.0.2.2", "loopback"},
+		{"safe: safe", "safe: safe\nsites: [a]", "one site for each of the 2 nodes"},
+		{"safe: safe", "safe: safe\nsites: [a, c/d]", `peers\[1\].site`},
 		{"safe: safe", "safe: safe\nbank: {account: 1e10, holder: a, name: b}", "bank account"},
 		{"safe: safe", "safe: safe\nstaff: [{card: plain.card, role: boss}]", "the role must be"},
 	} {

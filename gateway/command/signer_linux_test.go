@@ -61,8 +61,9 @@ func TestSetupWithTokens(t *testing.T) {
 	t.Parallel()
 	f := newFounding(t)
 	ca := f.newTokenCA()
-	f.write("core.yaml", "operators: {ca_file: tokens-ca.der, require_certificates: true}\n")
-	f.write("region.yaml", strings.Replace(f.read("region.yaml"), ", n2=127.0.0.1", "", 1)+"core: core.yaml\n")
+	f.write("core.yaml", "adapter: {kind: embedded}\noperators: {ca_file: tokens-ca.der, require_certificates: true}\n")
+	f.write("region.yaml",
+		strings.NewReplacer(", n2=127.0.0.1", "", "embedded", "core.yaml").Replace(f.read("region.yaml")))
 	const create = "region create @region.yaml --dir @n1"
 	for _, who := range []string{"chen", "lin"} {
 		f.mustRefuse(create, who+".card: This operator needs a token")

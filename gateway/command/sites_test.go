@@ -5,20 +5,19 @@ import (
 	"strings"
 	"testing"
 
-	"gongji/gateway/config"
+	"gongji/gateway/internal/cluster/setup"
 )
 
-// TestRegionInitWritesSites: --sites gives each node its site, and a wrong list makes nothing.
-func TestRegionInitWritesSites(t *testing.T) {
+// TestRegionFileNamesSites: sites gives each node its site.
+func TestRegionFileNamesSites(t *testing.T) {
 	t.Parallel()
-	r := &trial{t: t, dir: t.TempDir()}
-	const line = "region init 110000 --name R --nodes n1,n2,n3 --brokers k.example:1 --out @110000 --sites "
-	r.mustRefuse(line+"a,b", "one site for each of the 3 nodes")
-	r.mustRefuse(line+"a,b,c/d", `peers\[2\].site`)
-	r.must(line + "亦庄,west,remote")
-	c, err := config.Read(r.path("110000/n3/gateway.yaml"))
-	if err != nil || c.Peers[0].Site != "亦庄" || c.Peers[2].Site != "remote" {
-		t.Errorf("%+v, %v", c.Peers, err)
+	f := newFounding(t)
+	f.write("region.yaml", f.read("region.yaml")+"sites: [亦庄, west]\n")
+	f.must("region create @region.yaml --dir @n1")
+	state, err := setup.Folder(f.path("n1")).ReadState()
+	f.check(err)
+	if peers := state.Draft.Plan.Peers(); peers[0].Site != "亦庄" || peers[1].Site != "west" {
+		t.Errorf("%+v", peers)
 	}
 }
 

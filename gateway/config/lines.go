@@ -64,3 +64,31 @@ func locate(path string, invalid error) error {
 	list := bilingual.Edit(invalid, func(s string) string { return strings.TrimPrefix(s, ErrInvalid.Error()) })
 	return errors.Join(fmt.Errorf("%w%w", ErrInvalid, addLines(text, list)), yamltext.Check(text))
 }
+
+// unknownKeys matches the decoder's message. It names the section, or the Go type at the top level.
+var unknownKeys = regexp.MustCompile(`^'(?:config\.Config|(.*))' has invalid keys: (.*)`)
+
+// explainDecoding puts the decoder's list of errors on one line, with the unknown keys first.
+func explainDecoding(err error) error {
+	var keys, problems []string
+	for line := range strings.Lines(strings.TrimPrefix(err.Error(), "decoding failed due to the following error(s):")) {
+		if m := unknownKeys.FindStringSubmatch(line); m != nil {
+			for key := range strings.SplitSeq(m[2], ", ") {
+				keys = append(keys, strings.TrimPrefix(m[1]+"."+key, "."))
+			}
+		} else if line = strings.TrimSpace(line); line != "" {
+			problems = append(problems, line)
+		}
+	}
+	unknown := bilingual.Errorf("unknown key", "未知配置项: %s", strings.Join(keys, ", "))
+	if len(problems) == 0 {
+		return unknown
+	}
+	advice := bilingual.Errorf("put codes in quotes, write switches as true or false, and durations in s, m or h",
+		"代码请加引号，开关请写 true 或 false，时长请用 s、m 或 h")
+	invalid := fmt.Errorf("%s (%w)", strings.Join(problems, "; "), advice)
+	if len(keys) == 0 {
+		return invalid
+	}
+	return fmt.Errorf("%w; %w", unknown, invalid)
+}

@@ -18,6 +18,7 @@ import (
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/internal/bilingual"
+	"gongji/internal/yamltext"
 )
 
 // ErrPeople: the file of test persons cannot be used. The text says why and quotes no person.
@@ -92,6 +93,9 @@ func parsePeople(data []byte) (People, error) {
 	var p People
 	if !utf8.Valid(data) {
 		return p, bilingual.Errorf("the file is not in UTF-8; save it with the UTF-8 encoding", "请以 UTF-8 编码保存")
+	}
+	if err := yamltext.Check(data); err != nil {
+		return p, err
 	}
 	d := yaml.NewDecoder(bytes.NewReader(data))
 	d.KnownFields(true)

@@ -15,6 +15,7 @@ import (
 	"gongji/crypto/hsm"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/cluster/generation"
 	"gongji/gateway/node"
 )
 
@@ -25,7 +26,7 @@ func (p *testNode) awaitReadiness(words string, present bool) {
 	})
 }
 
-// TestMisleadingConfiguration: a new node rejects it. A node with data starts with the old meaning, and warns.
+// TestMisleadingConfiguration: a node rejects it. A restored node starts with the old meaning, and warns.
 func TestMisleadingConfiguration(t *testing.T) {
 	t.Parallel()
 	f := newTestbed(t, beijing)
@@ -34,13 +35,14 @@ func TestMisleadingConfiguration(t *testing.T) {
 	f.require(err, os.WriteFile(path, bytes.Replace(text, []byte("years: 0"), []byte("years: 030"), 1), 0o600))
 	octal, err := config.Read(path)
 	f.require(err)
-	for range 2 { // the first attempt must leave nothing that counts as data
+	for range 2 { // without data, and with it
 		if _, err = node.New(octal, p.deps); !errors.Is(err, config.ErrInvalid) || octal.Retention.Years != 24 {
-			t.Fatalf("a new node with %d years: %v", octal.Retention.Years, err)
+			t.Fatalf("a node with %d years: %v", octal.Retention.Years, err)
 		}
+		startAll(t, p)
+		p.stop()
 	}
-	startAll(t, p)
-	p.stop()
+	f.require(os.WriteFile(filepath.Join(p.cfg.DataDir, generation.ListRestoreMarkers(false)[0]), nil, 0o600))
 	p.cfg = octal
 	startAll(t, p)
 	p.awaitReadiness("retention.years: 030 is an octal number", true)

@@ -18,7 +18,7 @@ func TestTwoOfficers(t *testing.T) {
 	t.Parallel()
 	r := startUpkeptRegion(t)
 	p, own, other := r.nodes[0], r.writeCard(r.one, r.one), r.writeCard(r.two, r.two)
-	r.byOfficers("region", "upkeep", r.safe, "--officers", own+","+other)
+	r.byOfficers(r.upkeep(r.safe, "--officers", own+","+other)...)
 	r.f.require(os.WriteFile(own, append([]byte("\ufeff"), must(os.ReadFile(own))...), 0o600)) // as an editor saves it
 	const role = "--role=security_officer"
 	r.run(command.ErrRefused, "officer.two must propose the card", "operators", "add", other, role)

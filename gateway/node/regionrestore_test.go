@@ -144,6 +144,7 @@ func (y typist) foundRegion(target, s3File string) typedNode {
 	for name, text := range map[string]string{
 		"one": "the first passphrase", "two": "the second passphrase", "backup/.keep": "",
 		"region.yaml": fmt.Sprintf("invitation: invite\nnodes: [n1=127.0.0.1]\nport: %d\nsafe: safe\n"+
+			"safe_passphrase_file: one\ncore: embedded\nrules: sample\n"+
 			"backup: {target: %q, s3_file: %q}\nofficers: [chen.card, lin.card]\n", port, target, s3File),
 	} {
 		y.write(name, text)
@@ -285,7 +286,7 @@ func TestRestoreFromS3IsRepeated(t *testing.T) {
 	}
 
 	// The manual's "Restore each node", for keys that are only in the backup target.
-	y.run("region cert @safe r1 --host 127.0.0.1 --out @tls")
+	y.run("region cert @safe r1 --host 127.0.0.1 --out @tls --safe-passphrase-file @one")
 	for from, to := range map[string]string{
 		"manual/gateway.yaml.new": "gateway.yaml", "tls/node.crt": "node.crt", "tls/node.key": "node.key",
 	} {

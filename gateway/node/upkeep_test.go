@@ -82,6 +82,15 @@ func (r *upkeptRegion) makeSafe() string {
 	return safe
 }
 
+const safeWords = "words in an envelope"
+
+// upkeep returns the arguments of gateway region upkeep, with the safe's passphrase.
+func (r *upkeptRegion) upkeep(safe string, flags ...string) []string {
+	phrase := filepath.Join(r.t.TempDir(), "phrase")
+	r.f.require(os.WriteFile(phrase, []byte(safeWords), 0o600))
+	return append([]string{"region", "upkeep", safe, "--safe-passphrase-file", phrase}, flags...)
+}
+
 // writeCard gives an officer a new recovery key, which the signer signs.
 func (r *upkeptRegion) writeCard(who, signer *member) string {
 	key, path := must(emm.New().Generate()), filepath.Join(r.t.TempDir(), "card")
@@ -188,7 +197,9 @@ func (r *upkeptRegion) openKit(officer string) (string, []string, []string) {
 	var l kit.Locked
 	r.f.require(json.Unmarshal(must(os.ReadFile(files[0])), &l))
 	suite, shares := emm.New(), map[int][]byte{}
-	offline := must(hex.DecodeString(strings.TrimSpace(string(must(os.ReadFile(filepath.Join(r.safe, "recovery.key")))))))
+	kek := must(keyfile.PassphraseKEK([]byte(safeWords), keyfile.DefaultCost()))
+	text := must(kek.Decrypt(suite, must(os.ReadFile(filepath.Join(r.safe, "recovery.key")))))
+	offline := must(hex.DecodeString(strings.TrimSpace(string(text))))
 	for _, key := range []crypto.Private{must(suite.Private(offline)), r.recovery[officer]} {
 		i := l.FindHolder(key.Public())
 		shares[i] = must(key.Unwrap(l.Holders[i].Wrapped))
@@ -269,16 +280,16 @@ func (r *upkeptRegion) optIn() {
 	r.run(command.ErrRefused, "gateway region upkeep", "keys", "renew", "--reason", "early")
 	forged, first := r.writeCard(r.two, r.one), r.writeCard(r.one, r.one)
 	cards := first + "," + r.writeCard(r.two, r.two)
-	r.run(command.ErrRefused, "is not signed by an active", "region", "upkeep", r.safe, "--officers", first+","+forged)
-	r.run(command.ErrRefused, "different security officers", "region", "upkeep", r.safe, "--officers", first+","+first)
-	r.run(command.ErrRefused, "The CAs do not match", "region", "upkeep", r.makeSafe(), "--officers", cards)
-	r.run(command.ErrRefused, "--outside-ca", "region", "upkeep", r.t.TempDir(), "--officers", cards)
+	r.run(command.ErrRefused, "is not signed by an active", r.upkeep(r.safe, "--officers", first+","+forged)...)
+	r.run(command.ErrRefused, "different security officers", r.upkeep(r.safe, "--officers", first+","+first)...)
+	r.run(command.ErrRefused, "The CAs do not match", r.upkeep(r.makeSafe(), "--officers", cards)...)
+	r.run(command.ErrRefused, "--outside-ca", r.upkeep(r.t.TempDir(), "--officers", cards)...)
 
-	r.byOfficers("region", "upkeep", r.safe, "--officers", cards, "--outside-ca")
+	r.byOfficers(r.upkeep(r.safe, "--officers", cards, "--outside-ca")...)
 	if _, u := r.readState(); len(u.Issuer.Sealed) > 0 {
 		r.t.Error("a region with an outside CA has an online CA")
 	}
-	act := r.byOfficers("region", "upkeep", r.safe)
+	act := r.byOfficers(r.upkeep(r.safe)...)
 	issuer := r.openIssuer()
 	secret := bytes.Split(issuer.Nodes.Key, []byte("\n"))[1]
 	if bytes.Contains(append(r.f.log.bytes(), act...), secret) || issuer.Nodes.IsRoot() {
@@ -290,24 +301,21 @@ func (r *upkeptRegion) optIn() {
 	r.awaitFinding(false, "upkeep is off", r.nodes...)
 }
 
-// encryptSafe encrypts a copy, because later steps read the unencrypted key.
+// encryptSafe begins with the state of release 0.6.0 after an upkeep without a passphrase.
 func (r *upkeptRegion) encryptSafe() {
-	const warning = "not known to be encrypted"
-	safe, phrase := r.t.TempDir(), filepath.Join(r.t.TempDir(), "phrase")
-	r.f.require(os.CopyFS(safe, os.DirFS(r.safe)))
-	r.f.require(os.WriteFile(phrase, []byte("words in an envelope"), 0o600))
+	const problem = "not known to be encrypted"
 	_, before := r.readState()
-	r.awaitFinding(true, warning, r.nodes...)
-	act := r.byOfficers("region", "upkeep", safe, "--safe-passphrase-file", phrase)
-	r.awaitFinding(false, warning, r.nodes...)
+	order := must(json.Marshal(admin.UpkeepOrder{Offline: before.Recovery[0].Public}))
+	id, digest := r.nodes[0].propose(r.one, admin.UpkeepPath, string(order))
+	r.nodes[0].approve(r.two, id, digest)
+	r.awaitFinding(true, problem, r.nodes...)
+	r.run(command.ErrUsage, "--safe-passphrase-file", "region", "upkeep", r.safe)
+	act := r.byOfficers(r.upkeep(r.safe)...)
+	r.awaitFinding(false, problem, r.nodes...)
 	if _, after := r.readState(); !bytes.Equal(before.Recovery[0].Public, after.Recovery[0].Public) ||
 		!bytes.Contains(act, []byte("safe is encrypted")) {
 		r.t.Errorf("the recovery key has changed, or the approver does not see the encryption: %s", act)
 	}
-	r.run(command.ErrUsage, "--safe-passphrase-file", "region", "upkeep", safe)
-	r.byOfficers("region", "upkeep", r.safe)
-	r.awaitFinding(true, warning, r.nodes...)
-	r.byOfficers("region", "upkeep", safe, "--safe-passphrase-file", phrase)
 	r.awaitFinding(false, "upkeep", r.nodes...)
 }
 

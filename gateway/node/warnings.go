@@ -3,7 +3,6 @@ package node
 // This file has the warnings of /readyz, what it says of the disk, and the node's findings for the status.
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -105,11 +104,11 @@ func (n *Node) listMemberWarnings() []string {
 		"log output or gateway members list for the fix / 配置与日志中的成员或其地址不一致：处理办法见本节点日志或 gateway members list"}
 }
 
-// rejectMisleading keeps a node without data from starting with a misleading configuration. A node with data has relied
-// on what the values really mean, so it only warns.
+// rejectMisleading keeps a node from starting with a misleading configuration. A restored node only warns, because its
+// configuration may come from the backup.
 func (n *Node) rejectMisleading() error {
 	err := n.cfg.RejectMisleading()
-	if err == nil || !errors.Is(raftlog.CheckRestorable(n.deps.FS, n.cfg.DataDir), raftlog.ErrOccupied) {
+	if err == nil || !markersOf(n.deps.FS, n.cfg.DataDir).IsRestored() {
 		return err
 	}
 	n.deps.Logger.Warn("the configuration has misleading values; they keep their previous meaning",

@@ -51,7 +51,8 @@ func Find(text []byte) []Trap {
 	lines := strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n")
 	var found []Trap
 	add := func(line int, character string) {
-		if character != "" && len(found) < trapsMax && !slices.ContainsFunc(found, func(t Trap) bool { return t.Line == line }) {
+		isNew := len(found) == 0 || found[len(found)-1].Line != line
+		if character != "" && isNew && len(found) < trapsMax {
 			found = append(found, Trap{line, fmt.Sprintf("%s (%U)", character, []rune(character)[0])})
 		}
 	}

@@ -22,6 +22,9 @@ const Newest = "342a1137"
 
 const releaseName = "gateway-" + Newest
 
+// releaseCommands is the newest release's gateway, and releaseName is its testnet.
+const releaseCommands = "commands-" + Newest
+
 const moduleName = "gateway-sdf"
 
 // Folder holds the programs of one test binary. The zero value is ready, and it is safe for concurrent use.
@@ -52,6 +55,12 @@ func (f *Folder) Module(t testing.TB) string {
 func (f *Folder) Release(t testing.TB) string {
 	t.Helper()
 	return f.provide(t, releaseName)
+}
+
+// ReleaseCommands returns the path of the newest release's gateway, which sets regions up as that release did.
+func (f *Folder) ReleaseCommands(t testing.TB) string {
+	t.Helper()
+	return f.provide(t, releaseCommands)
 }
 
 // Remove deletes the programs that were built, but not those of Env. TestMain calls it after the tests.
@@ -95,12 +104,15 @@ func (f *Folder) buildOnce(ctx context.Context, name string) (string, error) {
 	switch name {
 	case moduleName:
 		args[len(args)-1] = "gongji/crypto/cmd/" + name
-	case releaseName:
+	case releaseName, releaseCommands:
 		root, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "gongji").Output()
 		if err != nil {
 			return "", fmt.Errorf("failed to find the module's folder: %w", err)
 		}
 		args = []string{"bash", filepath.Join(strings.TrimSpace(string(root)), ".ci", "releases", "build"), Newest, path}
+		if name == releaseCommands {
+			args = append(args, "./gateway")
+		}
 	}
 	//nolint:gosec // A test names the program.
 	if out, err := exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput(); err != nil {

@@ -18,6 +18,12 @@ import (
 // coreFile has Beijing's adapter. Without it, Beijing uses the embedded account store.
 const coreFile = "core/core.yaml"
 
+// trialSettings are the lines of region.yaml for a region without a core system and without rules of its own.
+const trialSettings = "core: embedded\nrules: sample\n"
+
+// renameSamples turns the sample rules into a region's own, by renaming their invented institutions.
+const renameSamples = "sed s/示例/试点/"
+
 // newTrial returns a running federation on the broker of the manual's trial.
 func newTrial(t *testing.T) *federation {
 	t.Helper()
@@ -68,15 +74,16 @@ func (f *federation) setUp() {
 	f.stopAtEnd()
 	f.enrollStaff()
 	f.run("", f.creationScript())
-	accounts := "core: " + coreFile + "\n"
+	f.run("", "gateway rules show 110000 | "+renameSamples+" > own-rules.yaml")
+	accounts := "core: " + coreFile + "\nrules: own-rules.yaml\n"
 	if f.database.Connection() != "" {
 		accounts += "core_owner: core/owner.connection\n"
 	} else if f.database.Book == nil {
 		f.write("people.csv", readFile(f.t, "../../docs/people.csv"))
-		accounts = "people: people.csv\n"
+		accounts = trialSettings + "people: people.csv\n"
 	}
 	f.setUpRegion(f.beijing, accounts)
-	f.setUpRegion(f.shanghai, "")
+	f.setUpRegion(f.shanghai, trialSettings)
 	f.logIn(f.beijing, "chen", "lin")
 	if f.database.Postgres != "" { // The page repeats this after each upgrade.
 		migrate := readSection(f.t, "core-sql.md", "Connect PostgreSQL").blocks(4)[3]
@@ -84,9 +91,10 @@ func (f *federation) setUp() {
 	}
 	f.awaitVersion()
 	for _, r := range f.regions {
-		f.retry(r.nodes[2].folder, "gateway check", `ok +kafka`, `ok +roots .*2 of 3`, `warn +rules .*invented test data`)
+		f.retry(r.nodes[2].folder, "gateway check", `ok +kafka`, `ok +roots .*2 of 3`, `(ok|warn) +rules`)
 		f.awaitLinks(r)
 	}
+	f.retry(f.shanghai.nodes[2].folder, "gateway check", `warn +rules .*invented test data`)
 	pay := fill(f.t, f.setupStep("Try it on one machine").blocks(3)[2], "bj-", "110000/", "sh-", "310000/")
 	f.run("", pay, trialIsPaid)
 	f.awaitOutput("lin", "gateway status", `(?s)leader .*: bj\d.*link .*: 310000.*ok +core`)
@@ -108,14 +116,17 @@ func (f *federation) setUpRegion(r *region, settings string) {
 		"hospital.request", "110000/hospital/hospital.request", "app.request", "110000/app/app.request")
 	text = regexp.MustCompile(`(?m)^(sites|core|core_owner|rules|institutions):.*\n`).ReplaceAllString(text, "")
 	text = regexp.MustCompile(`(\w+)\.card`).ReplaceAllString(text, "staff/$1/card.json")
-	if f.isLax {
-		text = regexp.MustCompile(`(approve_imports|safe_passphrase_file):.*\n|, institutions: \[\w+]`).
+	text = localize(text) + settings + fmt.Sprintln("port:", first.port())
+	create := strings.TrimSpace(f.example("region create")) + " --dir " + first.folder
+	if f.isLax && r == f.beijing { // Only the release accepts such a file.
+		text = regexp.MustCompile(`(?m)^(core|core_sample|rules|safe_passphrase_file):.*\n|, institutions: \[\w+]`).
 			ReplaceAllString(text, "")
+		create = fill(f.t, create, "gateway", programs.ReleaseCommands(f.t))
 	}
 	f.write("safe.phrase", safePassphrase)
-	f.write("region.yaml", localize(text)+settings+fmt.Sprintln("port:", first.port()))
+	f.write("region.yaml", text)
 
-	printed := f.run("", strings.TrimSpace(f.example("region create"))+" --dir "+first.folder)
+	printed := f.run("", create)
 	f.joinAndApprove(r.nodes, printed, invitation)
 	admit, _, _ := strings.Cut(admission, "gateway office publish")
 	f.run("", fill(f.t, admit, "110000.request",

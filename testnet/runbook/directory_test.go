@@ -81,8 +81,7 @@ func (f *federation) repairThreshold() {
 // addRegionByFiles lists Fuzhou in the directory without the commands of gateway office. Fuzhou starts no node.
 func (f *federation) addRegionByFiles() {
 	page := f.page("directory.md", "Use an external CA")
-	f.run("", `gateway region init 350100 --name 福州市 --nodes fz1 $kafka --host 127.0.0.1 --port 19300
-		cp office/directory.json live.json; cp office/roots.yaml .; cp -a 350100/fz1/{keys,kek} .`)
+	f.run("", "gateway keys init --keys keys --kek-file kek; cp office/directory.json live.json; cp office/roots.yaml .")
 	f.run("", `gateway cert csr --keys keys --kek-file kek --region 350100 --organization 福州市医疗保障局 --out region.csr
 		gateway cert issue --ca office/authority.pem --keys authority --kek-file authority.kek --region 350100 --out . \
 			region.csr`)

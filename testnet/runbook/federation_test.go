@@ -46,7 +46,7 @@ type federation struct {
 	requests                  int           // numbers the platforms' requests
 	ahead                     time.Duration // of the nodes' clocks
 	server                    string        // the command with which startNodes runs a node
-	isLax                     bool          // region.yaml lacks the safe defaults that a region can choose later
+	isLax                     bool          // Beijing has a wide key and a plain safe, as the release allowed
 	isOld                     bool          // see newOldFederation
 }
 

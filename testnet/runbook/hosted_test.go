@@ -74,13 +74,14 @@ func (c *country) describeHosted(r *province) {
 	r.prefix = r.code + ".gw" // The staff's profiles then name CODE.gw1.example.
 	c.enroll(r)
 	must(c.t, os.MkdirAll(c.path("backup", r.code), 0o700))
+	must(c.t, os.MkdirAll(c.path("safe"), 0o700))
 	text := fill(c.t, r.localize(c.describeRegion())+"safe_passphrase_file: safe.phrase\n",
 		"/media/usb", c.path("safe"), "/backup", c.path("backup"))
 	first.write("safe.phrase", safePassphrase)
 	text = regexp.MustCompile(`(?m)^(nodes|sites|core_owner|rules|institutions):.*\n`).ReplaceAllString(text, "")
 	nodes := strings.Split(strings.TrimSuffix(c.hostedLine(r, "nodes:"), "]"), ",")[:len(r.nodes)]
-	first.write("region.yaml", text+"people: people.csv\n"+strings.Join(nodes, ",")+"]\n")
-	first.write("core.yaml", c.hostedLine(r, "tuning:"))
+	first.write("region.yaml", text+"rules: sample\npeople: people.csv\n"+strings.Join(nodes, ",")+"]\n")
+	first.write("core.yaml", "adapter: {kind: embedded}\n"+c.hostedLine(r, "tuning:"))
 	first.write("people.csv", fmt.Sprintf("姓名,证件类型,证件号码,险种,参保状态,个人账户余额,年初余额\n"+
 		"%s,居民身份证,%s,310,1,5000.00,5000.00\n%s,居民身份证,%s,390,1,,\n",
 		r.payer.name, r.payer.number, r.child.name, r.child.number))

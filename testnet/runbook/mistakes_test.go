@@ -102,7 +102,7 @@ func listMistakes() []mistake {
 			name: "other setting", make: "echo 'sweep: {from_hour: 7}' >>gateway.yaml", restarts: true,
 			named: `settings differ.*: bj3: sweep.from_hour`,
 		},
-		{name: "tidying up as root", make: "rm rules.yaml; mkdir data/gongji-tmp-1", restarts: true},
+		{name: "tidying up as root", make: "rm -r used-at-setup; mkdir data/gongji-tmp-1", restarts: true},
 	}
 }
 

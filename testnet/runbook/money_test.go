@@ -14,6 +14,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 
@@ -68,8 +69,10 @@ func (f *federation) call(r *region, method, path, body string, response any) er
 
 func (f *federation) callWithin(ctx context.Context, r *region, method, path, body string, response any) error {
 	key := f.hospitalKey(r)
-	if strings.HasPrefix(path, "/v1/grants") && !f.isOld {
-		key = f.path(r.code, "app")
+	if strings.HasPrefix(path, "/v1/grants") {
+		if key = f.path(r.code, "app"); f.isOld {
+			key = f.path("app.pem")
+		}
 	}
 	args := []string{"platforms", "call", "--key", key, method, path}
 	if body != "" {
@@ -183,11 +186,17 @@ func (f *federation) verify(procedure string) {
 	f.checkInvariants()
 }
 
+// laxFailure is what the status of a lax region reports after its upgrade.
+var laxFailure = regexp.MustCompile(`FAIL +(platforms|safe) `)
+
 // awaitLinks waits until a region's leader has heard from all its peers, and gateway status finds no failure.
 func (f *federation) awaitLinks(r *region) {
 	f.t.Helper()
 	await(f.t, "the links of "+r.code, func() error {
 		out, err := f.try("", f.as(operator, r.nodes[0], "gateway status"))
+		if f.isLax && strings.Count(out, "FAIL ") == len(laxFailure.FindAllString(out, -1)) && laxFailure.MatchString(out) {
+			err = nil
+		}
 		if err == nil && strings.Count(out, "/ reachable") != len(f.regions)-1 {
 			err = fmt.Errorf("not all are reachable:\n%s", out)
 		}

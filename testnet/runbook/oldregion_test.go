@@ -81,16 +81,20 @@ func (f *federation) setUpOldRegions() {
 	f.addPeople()
 }
 
+// narrowKeys gives each of the two platforms one role, because today's nodes import no key that has both.
+const narrowKeys = `sed -i -e '/"hospital"/s/, grants]/], institutions: [all]/' -e '/"app"/s/payments, //'`
+
 // createRegions runs the first ten steps, and returns the two that start the nodes.
 func (f *federation) createRegions() string {
 	f.t.Helper()
 	f.stopAtEnd()
 	block := func(heading string) string { return f.oldStep(heading).blocks(1)[0] }
-	f.run("", block("Create the federation authority")+block("Request membership")+block("Admit the regions"),
+	released := `gateway() { ` + programs.ReleaseCommands(f.t) + ` "$@"; }` + "\n"
+	f.run("", released+block("Create the federation authority")+block("Request membership")+block("Admit the regions"),
 		"2 of 2 signatures", "version 1 is published")
 	join, start, _ := strings.Cut(block("Start the regions"), "# 11.")
-	f.run("", join+"cat */authority/ca.crt > "+trustedCAs)
-	f.run("", "gateway office needs $kafka --remember") // for the commands of today's manual
+	f.run("", released+join+narrowKeys+" */*/gateway.yaml\ncat */authority/ca.crt > "+trustedCAs)
+	f.run("", "gateway office needs $kafka") // for the commands of today's manual
 	return start
 }
 
@@ -220,17 +224,17 @@ func (f *federation) optIn() {
 		f.run(filepath.Join("staff", who), page.command("operators enroll")+" "+page.command("--officer")+" --name "+who+
 			" --key key --key-passphrase-file wrap.txt --passphrase-file word.txt --out ../../"+who+".card")
 	}
-	f.byOfficers(fill(f.t, page.command("gateway region upkeep"), "SAFE", "110000"))
-	f.retry("", "test -f 110000/recovery.key; ls backup/110000/kits/*")
 	f.write("safe.phrase", safePassphrase)
-	f.byOfficers(fill(f.t, f.page("setup.md", "Encrypt the safe later").command("gateway region upkeep"),
-		"SAFE", "110000", "prompt", "safe.phrase"))
+	f.byOfficers(fill(f.t, page.command("gateway region upkeep"), "SAFE", "110000 --safe-passphrase-file safe.phrase"))
+	f.retry("", "test -f 110000/recovery.key; ls backup/110000/kits/*")
 }
 
 // addOldRegion adds Fuzhou.
 func (f *federation) addOldRegion() {
 	f.t.Helper()
-	f.run("", f.oldStep("Add a region").blocks(1)[0],
+	script := fill(f.t, f.oldStep("Add a region").blocks(1)[0],
+		"gateway region ", programs.ReleaseCommands(f.t)+" region ", "# 4.", narrowKeys+" 350100/*/gateway.yaml\n# 4.")
+	f.run("", script,
 		`User:gongji-350100: 2 topics`, `(?s)(Kafka is healthy: 3 inboxes, 0 lanes.*){3}`)
 	f.addStaff(f.fuzhou)
 	f.awaitDirectory()

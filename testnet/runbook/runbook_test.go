@@ -109,7 +109,7 @@ func (f *federation) awaitDirectory() {
 // addRegion adds Fuzhou.
 func (f *federation) addRegion() {
 	f.t.Helper()
-	f.setUpRegion(f.fuzhou, "")
+	f.setUpRegion(f.fuzhou, trialSettings)
 	f.awaitDirectory()
 	for _, r := range f.regions {
 		f.retry(r.nodes[0].folder, "gateway kafka check", "Kafka is healthy: 3 inboxes, 0 lanes")

@@ -286,19 +286,19 @@ func (c *country) setUp(r *province, connect func(*province)) {
 	connect(r)
 	c.enroll(r)
 	rules := readSection(c.t, "rules.md", "Write a version")
-	c.step(r, first, fill(c.t, rules.command("rules show"), "100000", r.code))
+	c.step(r, first, fill(c.t, rules.command("rules show"), "100000", r.code+" | "+renameSamples))
 	c.step(r, first, rules.command("rules check"))
 	institutions := readSection(c.t, "rules.md", "The file of institutions")
-	first.write("institutions.csv", institutions.blocks(1)[0])
+	first.write("institutions.csv", fill(c.t, institutions.blocks(1)[0], "310115", r.code[:3]+"115"))
 	c.step(r, first, institutions.command("--dry-run"))
 	must(c.t, os.MkdirAll(c.path("backup", r.code), 0o700))
+	must(c.t, os.MkdirAll(c.path("safe"), 0o700))
 	create := []string{c.describeRegion(), c.example("region create")}
 	if r.core.Connection() == "" { // An HTTP core system has no tables of the gateway.
 		create[0] = fill(c.t, create[0], "core_owner: owner.connection   # only with SQL\n", "")
 	}
 	first.write("region.yaml", fill(c.t, r.localize(create[0]), "/media/usb", c.path("safe"), "/backup", c.path("backup")))
 	printed := c.step(r, first, strings.TrimSpace(create[1])+first.keyFlags, safePassphrase, safePassphrase)
-	find(c.t, "lacks the institution H"+r.code, printed) // Only the sample rules list it.
 	fingerprints := c.joinNodes(r, printed, c.example("region join"))
 	for _, who := range []string{"chen", "lin"} {
 		c.step(r, r.staff[who], c.example("region approve"),
@@ -319,7 +319,7 @@ func (c *country) setUp(r *province, connect func(*province)) {
 	scrape := readFile(c.t, "../../deploy/monitoring/prometheus.yaml")
 	first.run(fmt.Sprintf("curl -fs --cacert %s %s://%s.example:18001/metrics | grep -c ^gongji_",
 		find(c.t, `(?m)^ +tls_config: {ca_file: (\S+)}`, scrape), find(c.t, `(?m)^ +scheme: (\w+)`, scrape), first.name))
-	if out := first.retry(status); strings.Contains(out, "--safe-passphrase-file") {
+	if out := first.retry(status); strings.Contains(out, "known to be encrypted") {
 		c.t.Errorf("the status does not know that the safe is encrypted:\n%s", out)
 	}
 }

@@ -34,12 +34,12 @@ func upgradeFromRelease(t *testing.T) {
 	f.runProcedures([]procedure{
 		{"insured year", (*federation).addInsuredYears},
 		{"rolling upgrade", (*federation).upgradeNodes},
+		{"safe defaults", (*federation).chooseSafeDefaults},
 		{"pair topics and webhook", func(f *federation) {
 			f.configure(`\z`, "notices: {allow_local: true}\n", f.beijing.nodes...)
 			f.isolatePair()
 			f.skipRejectedNotice()
 		}},
-		{"safe defaults", (*federation).chooseSafeDefaults},
 	})
 }
 
@@ -47,7 +47,7 @@ func upgradeFromRelease(t *testing.T) {
 func (f *federation) chooseSafeDefaults() {
 	bj := f.beijing
 	warnings := []string{"one operator can import", "any institution's name", "not known to be encrypted"}
-	status := "gateway status --lang en --ignore-money > status.txt; cat status.txt"
+	status := "gateway status --lang en --ignore-money > status.txt || true; cat status.txt"
 	for _, warning := range warnings {
 		f.retry(bj.nodes[0].folder, status+fmt.Sprintf("; grep -q %q status.txt", warning))
 	}
@@ -59,10 +59,11 @@ func (f *federation) chooseSafeDefaults() {
 	f.byOfficers(fill(f.t, f.page("operators.md", "Register, list and revoke keys").command("register --request hospital"),
 		"hospital.request", "110000/hospital/hospital.request"))
 	f.byOfficers(fill(f.t, f.page("setup.md", "Encrypt the safe later").command("gateway region upkeep"),
-		"SAFE", "110000", "prompt", "safe.phrase"))
+		"SAFE", "110000 --safe-passphrase-file safe.phrase"))
 	for _, warning := range warnings {
 		f.retry(bj.nodes[0].folder, status+fmt.Sprintf("; ! grep -q %q status.txt", warning))
 	}
+	f.isLax = false
 	f.write("people.csv", "name,id_number,scheme,status,balance\n王九,110101197707070096,390,1,\n")
 	f.importAs(bj, bj.nodes[0], "gateway people import people.csv", "waits", "imported 1 persons")
 }

@@ -72,6 +72,7 @@ func TestModuleProgram(t *testing.T) {
 		{m.library, "decrypt: index", "does not export SDF_InternalDecrypt_ECC"},
 		{m.library, "decrypt: auto", "decrypt must be"},
 		{m.library, "session: 4", "field session not found"},
+		{m.library, "passphrase_file: “phrase”", "line 6 has the character “"},
 		{m.library, "timeout: 2", "needs a unit"},
 		{m.library, "timeout: 1m", "timeout must be"},
 		{sdftest.Build(t, "LEFT_ALIGNED"), "", "structures of GM/T 0018"},

@@ -32,7 +32,7 @@ podAnnotations: {}
 nodeSelector: {}
 tolerations: []
 
-# The remaining values are only for a region from "gateway region init", whose keys are in two Secrets. See
+# The remaining values are only for a region that was set up by hand, whose keys are in two Secrets. See
 # docs/operations/upgrade.md.
 filesSecret: ""  # The Secret with kek, directory.json, operators.json, ca.crt, platforms-ca.crt, POD.crt and POD.key.
 keysSecret: ""   # The Secret with the files of the key ring.
@@ -40,7 +40,7 @@ keysSecret: ""   # The Secret with the files of the key ring.
 # If true, each pod copies its certificate to its volume, where the node can renew it.
 renewCertificates: false
 
-# The content of one node's gateway.yaml, as written by "gateway region init" and "gateway region join".
+# The content of one node's gateway.yaml.
 # Pass it with --set-file regionConfig=FILE.
 # Without it, config must set region, kafka.brokers, directory.roots and the federation's directory.threshold.
 regionConfig: ""

@@ -7,8 +7,8 @@ package host_test
 import (
 	"context"
 	"crypto/tls"
+	"encoding/base64"
 	"encoding/binary"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -31,6 +31,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/command"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/simtest/oldregion"
 	"gongji/gateway/internal/simtest/regiontest"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/node/host"
@@ -88,7 +89,7 @@ type province struct {
 	t    testing.TB
 	dir  string // @ in a command line
 	base int
-	keys map[string]crypto.Private // of each region's platform
+	keys map[string]crypto.Private // by the region's code and the platform's name
 	log  *os.File
 
 	broker brokerCounts
@@ -137,7 +138,7 @@ func newProvince(t testing.TB, codes []string, families int, admit string) *prov
 	}
 	p.must("office publish --office @office --brokers 127.0.0.1:%d --create-topic", p.base+92)
 	for _, code := range codes {
-		p.must("region join @%s --office @office --officers @chen.card,@lin.card", code)
+		oldregion.Join(t, p.dir, code, "chen.card", "lin.card")
 	}
 	return p
 }
@@ -148,20 +149,34 @@ func nameFactors(who string) string {
 
 // initRegion gives nodes and platform the same ids in every region, so that no id keeps regions apart.
 func (p *province) initRegion(code string, families int) {
-	key, err := emm.New().Generate()
-	p.check(err)
-	p.keys[code] = key
-	p.write("hospital.key", hex.EncodeToString(key.Bytes()))
-	p.write("rules.yaml", strings.Replace(p.must("rules show 310000"), `"310000"`, `"`+code+`"`, 1))
-	rows := []string{"姓名,证件类型,证件号码,险种,参保状态,个人账户余额,年初余额"}
-	for i := range 2 * families {
-		who, account := newPerson(code, i), []string{"310,1,50000.00,50000.00", "390,1,,"}[i%2]
-		rows = append(rows, who.Name+",居民身份证,"+who.IDNumber+","+account)
+	settings := fmt.Sprintf("kafka: {brokers: ['127.0.0.1:%d'], create_topics: true}\n", p.base+92) +
+		"tuning: {memtable_bytes: 16777216, cache_bytes: 33554432, resident_mib: 256, segment_bytes: 16777216}\n" +
+		"adapter: {kind: embedded, people_file: people.json}\nrules_file: rules.yaml\nplatforms:"
+	for id, rights := range map[string]string{"hospital": "[payments], institutions: [all]", "app": "[grants]"} {
+		key, err := emm.New().Generate()
+		p.check(err)
+		p.keys[code+id] = key
+		settings += fmt.Sprintf("\n  - {key_id: %s, platform: %[1]s, public: %q, roles: %s}",
+			id, base64.StdEncoding.EncodeToString(key.Public()), rights)
 	}
-	p.write("people.csv", strings.Join(rows, "\n")+"\n")
-	p.must("region init %s --name R%[1]s --out @%[1]s --shared @province --nodes m0,m1,m2 --host gw.test --port %d"+
-		" --brokers 127.0.0.1:%d --create-topic --platform @hospital.key --rules @rules.yaml --people @people.csv",
-		code, p.base, p.base+92)
+	var list config.People
+	for i := range 2 * families {
+		who, balance := newPerson(code, i), []string{"50000.00", "0.00"}[i%2]
+		list.People = append(list.People, config.Person{
+			IDNumber: who.IDNumber, Name: who.Name, Scheme: []string{"310", "390"}[i%2], Status: "1",
+			Balance: balance, YearOpening: balance,
+		})
+	}
+	people, err := json.Marshal(list)
+	p.check(err)
+	oldregion.Region{
+		Dir: p.dir, Code: code, Nodes: []string{"m0", "m1", "m2"}, Host: code + ".gw.test", Port: p.base,
+		SharedCA: "province", Settings: settings, Run: func(line string) string { return p.must("%s", line) },
+		Files: map[string]string{
+			"people.json": string(people),
+			"rules.yaml":  strings.Replace(p.must("rules show 310000"), `"310000"`, `"`+code+`"`, 1),
+		},
+	}.Create(p.t)
 	p.must("region cert @%s hospital --platform --out @%[1]s/hospital", code)
 }
 
@@ -352,8 +367,12 @@ func (p *province) dialRegion(code, signer string) *client.Client {
 		Nodes: []string{p.urlOf(code, 0, apiPort), p.urlOf(code, 1, apiPort), p.urlOf(code, 2, apiPort)},
 		HTTP:  &http.Client{Transport: transport}, Hash: func(data []byte) [32]byte { return suite.Sum(data) },
 		Sign: func(message []byte) (string, []byte, error) {
-			signature, err := p.keys[signer].Sign(message)
-			return "hospital", signature, err
+			id := "hospital"
+			if strings.Contains(string(message), "/v1/grants") {
+				id = "app"
+			}
+			signature, err := p.keys[signer+id].Sign(message)
+			return id, signature, err
 		},
 	})
 	p.check(err)

@@ -189,14 +189,11 @@ func TestRefusals(t *testing.T) {
 		}
 	}
 
-	const initLine = "region init 350200 --name R --brokers k.test:1 --out @new "
 	for line, want := range map[string]string{
 		p.hostLine(0):                                          "free the port",
 		p.hostLine(1) + " --dir @none":                         "check --dir",
 		p.hostLine(1) + " --interval 0s":                       "--interval: must be",
 		p.hostLine(1) + " --monitor " + p.socketOf(1, apiPort): "a different port",
-		initLine + "--shared @province --nodes a=127.0.0.1":    "DNS name",
-		initLine + "--nodes a --shared @" + fuzhou:             "belongs to a single region",
 	} {
 		if _, err = p.typeLine(t.Context(), line); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v", line, err)

@@ -30,9 +30,6 @@ func ReadSignedBy(s cli.SignatureChecker, roots federation.Roots, path string) (
 	})
 }
 
-// ParseRoots is cli.ParseRoots.
-func ParseRoots(text []byte) (federation.Roots, error) { return cli.ParseRoots(text) }
-
 type dirSign struct {
 	File string `arg:"" help:"Draft, or directory that other key holders have signed."`
 	keycmd.KeeperFlags

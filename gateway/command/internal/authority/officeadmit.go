@@ -181,7 +181,7 @@ func (c *officeAdmit) readRequest(p *cli.Program, i int) (*applicant, error) {
 	return a, p.ShowFingerprint(file, a.fingerprint)
 }
 
-// readPlainRequest reads the file of gateway region init.
+// readPlainRequest reads the request of a region that release 0.6.0 has set up by hand.
 func (c *officeAdmit) readPlainRequest(_ *cli.Program, file string, text []byte) (*applicant, error) {
 	if len(c.Region) == 0 || c.Make || c.RegionPasswordFile != "" {
 		return nil, cli.UsageErrorf("%s has no invitation: specify --region, and neither --make nor --region-password-file "+
@@ -194,8 +194,8 @@ func (c *officeAdmit) readPlainRequest(_ *cli.Program, file string, text []byte)
 	a := &applicant{member: request.Offer}
 	a.member.Protocol = max(a.member.Protocol, request.Protocol)
 	if a.csr, err = cert.ParseRequest(emm.New(), request.CSR); err != nil || !isOfferOf(a.member, a.csr) {
-		return nil, cli.RefuseWith("%s differs from what gateway region init wrote: ask the region to send it again",
-			"%s 与 gateway region init 生成的申请不符：请该统筹区重新提交", file)
+		return nil, cli.RefuseWith("%s is not an intact request: ask the region to send it again",
+			"%s 不是完好的申请：请该统筹区重新提交", file)
 	}
 	identity, err := json.Marshal(request.Identity())
 	a.fingerprint = papers.Fingerprint(emm.New(), identity)

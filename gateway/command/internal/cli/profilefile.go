@@ -19,6 +19,7 @@ import (
 	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/internal/bilingual"
+	"gongji/internal/yamltext"
 )
 
 // ProfileFileMax limits the profile file, in bytes.
@@ -72,6 +73,9 @@ func readProfiles(path string) (profileFile, error) {
 	text, err := readProfileText(path)
 	if err != nil {
 		return file, err
+	}
+	if err = yamltext.Check(text); err != nil {
+		return file, UsageErrorf("%s: %w", path, err)
 	}
 	d := yaml.NewDecoder(bytes.NewReader(text))
 	d.KnownFields(true)
@@ -149,6 +153,7 @@ func (p *Program) ChangeProfile(name string, change func(*Connection)) error {
 	if len(file.Profiles) == 0 {
 		findEntry(top, "default").SetString(name)
 	}
+	yamltext.Quote(top)
 	text, failed := yaml.Marshal(top)
 	if err = errors.Join(err, failed, os.MkdirAll(filepath.Dir(path), 0o700)); err != nil {
 		return err

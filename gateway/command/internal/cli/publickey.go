@@ -4,12 +4,14 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 
 	"go.yaml.in/yaml/v3"
 
 	"gongji/federation"
 	"gongji/gateway/config"
+	"gongji/internal/yamltext"
 )
 
 // ParsePublicKey decodes an SM2 public key. The error names its source, and never quotes the text, which may be a
@@ -31,7 +33,7 @@ func ParseRoots(text []byte) (federation.Roots, error) {
 	}
 	d := yaml.NewDecoder(bytes.NewReader(text))
 	d.KnownFields(true)
-	if err := d.Decode(&file); err != nil {
+	if err := cmp.Or(yamltext.Check(text), d.Decode(&file)); err != nil {
 		return federation.Roots{}, err
 	}
 	if file.Threshold < 1 || float64(int(file.Threshold)) != file.Threshold {

@@ -13,12 +13,11 @@ import (
 
 // Files that a region and the office hand each other.
 const (
-	RequestName   = "request.json"
 	RootsName     = "roots.yaml"
 	DirectoryName = "directory.json"
 )
 
-// AdmissionRequest is what a region sends the office. No secret is in it.
+// AdmissionRequest is the request of a region that release 0.6.0 has set up by hand. No secret is in it.
 type AdmissionRequest struct {
 	Offer federation.Member `json:"offer"`
 	CSR   []byte            `json:"csr"` // DER

@@ -64,10 +64,6 @@ func (k *Check) Run(ctx context.Context, p *cli.Program) error {
 		f := finding.Fail("the configuration is invalid", "配置不可用").
 			Show(cause).
 			Fix("Check --config, and see docs/gateway.example.yaml.", "请核对 --config，并对照 docs/gateway.example.yaml 更正。")
-		if conf.Region != "" && len(conf.Directory.Roots) == 0 {
-			f = f.Fix("Run gateway region join after the federation authority has replied.",
-				"联盟办公室答复后，请执行 gateway region join。")
-		}
 		c.Report("config", f)
 		return c.Outcome()
 	}
@@ -86,6 +82,7 @@ func (k *Check) Run(ctx context.Context, p *cli.Program) error {
 	}
 	machine := fitness.Machine{Config: conf, Now: p.Now(), Report: c.Report}
 	machine.CheckFiles(k.Config)
+	c.checkLeftovers(k.Config)
 	machine.CheckTLS()
 	c.checkAddresses(ctx)
 	c.checkSites()

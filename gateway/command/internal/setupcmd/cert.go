@@ -21,22 +21,10 @@ import (
 const (
 	authorityFolder = "authority"
 	platformsCA     = "platforms-ca"
-
-	nodeDays = tlsca.LeafDays
 )
 
-// makeAuthority writes an authority into a region's folder, and returns its certificate.
-func makeAuthority(folder, name, code string, now time.Time) ([]byte, error) {
-	ca, err := tlsca.NewLoneRoot(code+" "+name, now)
-	if err != nil {
-		return nil, err
-	}
-	pair := folderContent{name + ".crt": ca.Root, name + ".key": ca.Key}
-	return ca.Root, pair.writeInto(filepath.Join(folder, authorityFolder))
-}
-
 type regionCert struct {
-	Folder   string   `arg:"" help:"Folder that gateway region init created."`
+	Folder   string   `arg:"" help:"The region's offline folder, which contains authority/."`
 	Name     string   `arg:"" help:"Node ID, or platform name."`
 	Host     []string `xor:"whose" required:"" help:"For a node: its host names and addresses."`
 	Platform bool     `xor:"whose" required:"" help:"For a platform: valid only for the platform API."`
@@ -105,6 +93,6 @@ func (c *regionCert) issuePair(p *cli.Program) (folderContent, error) {
 }
 
 func refuseRegionFolder(folder string) error {
-	return cli.RefuseWith("%s was not created by gateway region init, or was changed: specify that folder",
-		"%s 与 gateway region init 生成的目录不符：请指定该目录", folder)
+	return cli.RefuseWith("%s lacks an intact CA in authority/: specify the region's offline folder",
+		"%s 的 authority/ 中没有完好的 CA：请指定本统筹区的离线目录", folder)
 }

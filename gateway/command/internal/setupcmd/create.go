@@ -29,7 +29,6 @@ import (
 	"gongji/gateway/command/internal/operate"
 	"gongji/gateway/config"
 	"gongji/gateway/core"
-	backups "gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/cluster/kit"
 	"gongji/gateway/internal/cluster/setup"
 	"gongji/gateway/internal/formats/papers"
@@ -102,18 +101,17 @@ type newRegion struct {
 
 // Run checks everything before it generates a key. A second run keeps all keys, and prints new tokens.
 func (c *regionCreate) Run(ctx context.Context, p *cli.Program) error {
-	file, err := readRegionFile(c.File)
-	if err != nil {
-		return err
-	}
 	before, err := c.folder().ReadFounding(emm.New())
 	if err != nil {
 		return err
 	}
-	r := &newRegion{regionFile: file, p: p, folder: c.folder(), draft: setup.Draft{Files: folderContent{}}}
+	r := &newRegion{p: p, folder: c.folder(), draft: setup.Draft{Files: folderContent{}}}
 	old := cmp.Or(before.Draft, &setup.Draft{})
 	if c.folder().Has(nodecmd.ConfigName) || before.Token != "" || old.Locked != nil {
 		return refuseOccupied(c.Dir)
+	}
+	if r.regionFile, err = readRegionFile(c.File); err != nil {
+		return err
 	}
 	if err = r.readInputs(ctx, old); err != nil {
 		return err
@@ -173,9 +171,8 @@ func (r *newRegion) readInputs(ctx context.Context, old *setup.Draft) error {
 		return cli.RefuseWith("people is only for the embedded account store: remove people or core",
 			"people 仅用于内置账本：请删去 people 或 core")
 	}
-	if dir, _ := filepath.Abs(string(r.folder)); backups.IsInside(r.Safe, dir) {
-		return cli.RefuseWith("safe must be outside the node's folder: choose a removable disk, and lock it away afterward",
-			"safe 不能位于节点目录内：请使用可移动磁盘，并在事后存入保险柜")
+	if err = r.checkPlaces(string(r.folder), plan.Region); err != nil {
+		return err
 	}
 	if len(old.Plan.CA) > 0 && !setup.Folder(r.Safe).Has(filepath.Join(authorityFolder, cli.NodesCA+".crt")) {
 		return cli.RefuseWith("%s lacks the offline keys of the earlier run: put them back, or begin again with empty "+
@@ -187,7 +184,7 @@ func (r *newRegion) readInputs(ctx context.Context, old *setup.Draft) error {
 	if err = r.readStaff(plan, &r.content, r.conf.Operators, r.p.Now()); err != nil {
 		return err
 	}
-	return r.readTables(ctx, r.p, &r.content, r.draft.Files)
+	return r.readTables(ctx)
 }
 
 // readInvitation returns the invitation's fingerprint. An invitation that the folder already uses may have expired.
@@ -238,6 +235,9 @@ func (r *newRegion) checkSystems(ctx context.Context) error {
 	if used, failed := target.HasBackups(ctx); used || failed != nil {
 		return cmp.Or(failed, cli.RefuseWith("%s already has backups: choose an empty target, or run gateway region restore",
 			"%s 中已有备份：请另选空的备份位置，或执行 gateway region restore", conf.Backup.Target))
+	}
+	if err = target.Reserve(ctx, conf.Region); err != nil {
+		return cli.WithStatus(cli.ErrRefused, err)
 	}
 	if a := conf.Adapter; a.Kind != config.AdapterEmbedded && (a.Kind != config.AdapterREST || !a.REST.NativeHolds) {
 		if _, err = core.Migrate(ctx, conf, core.Migration{OwnerFile: r.CoreOwner}); err != nil {
@@ -296,7 +296,7 @@ func (r *newRegion) openSafe(ring keycmd.NodeKeys, sealed access.SealedSecret) (
 	if err = r.offline.lock(r.p); err != nil {
 		return issuer, err
 	}
-	r.content.SafeEncrypted = r.offline.isEncrypted()
+	r.content.SafeEncrypted = true
 	issuer, err = tlsca.OpenIssuer(ring, sealed.Key, sealed.Sealed)
 	if err != nil || !bytes.Equal(issuer.Nodes.Root, nodes.Root) || !bytes.Equal(issuer.Platforms.Root, platforms.Root) {
 		issuer = tlsca.Issuer{Nodes: nodes, Platforms: platforms}
@@ -328,11 +328,6 @@ func (r *newRegion) openOnlineCA(name string) (tlsca.CA, error) {
 	key, unread := r.offline.read(roots.Path(name + ".key"))
 	if err = cmp.Or(err, unread); err != nil {
 		return tlsca.CA{}, err
-	}
-	if chain, failed := tlsca.ParseChain(certificate); failed != nil ||
-		chain[0].Subject.CommonName != r.conf.Region+" "+name {
-		return tlsca.CA{}, cli.RefuseWith("%s belongs to another region: give each region its own safe",
-			"%s 属于其他统筹区：请为每个统筹区使用单独的 safe 目录", r.Safe)
 	}
 	return tlsca.CA{Root: certificate, Certificate: certificate, Key: key}.Online(r.p.Now())
 }
@@ -380,6 +375,7 @@ func (r *newRegion) packFiles(issuer tlsca.Issuer) error {
 	if r.People != "" {
 		r.conf.Adapter.PeopleFile = peopleName
 	}
+	r.noteInputs()
 	err := kit.AddFiles(files, &r.conf)
 	if err != nil {
 		return err
@@ -397,6 +393,23 @@ func (r *newRegion) packFiles(issuer tlsca.Issuer) error {
 	sum := emm.New().Sum(r.draft.Content)
 	plan.CA, plan.Files, plan.Content = issuer.Nodes.Root, papers.Fingerprint(emm.New(), all), sum[:]
 	return errors.Join(failed[:]...)
+}
+
+// noteInputs records the user's files in the node's folder, which the end of the setup clears away.
+func (r *newRegion) noteInputs() {
+	folder, _ := os.Stat(string(r.folder)) // it has the node's keys by now
+	isHere := func(path string) bool {
+		dir, err := os.Stat(filepath.Dir(path))
+		return filepath.IsAbs(path) && err == nil && os.SameFile(dir, folder)
+	}
+	for _, path := range slices.AppendSeq(r.listInputs(), maps.Values(r.conf.SharedFiles())) {
+		if isHere(*path) {
+			r.draft.Inputs = append(r.draft.Inputs, filepath.Base(*path))
+		}
+	}
+	if isHere(r.CoreOwner) {
+		r.draft.OwnerLogin = filepath.Base(r.CoreOwner)
+	}
 }
 
 func (r *newRegion) writeRequest() error {

@@ -18,7 +18,6 @@ type RegionCommands struct {
 	Restore regionRestore `cmd:"" help:"Prepare the restore of a lost region on its first new node."`
 	Upkeep  regionUpkeep  `cmd:"" help:"Let the region maintain its keys and certificates (two security officers)."`
 
-	Init regionInit `cmd:"" advanced:"" help:"Create the nodes' folders, and the request to the federation authority."`
 	Cert regionCert `cmd:"" advanced:"" help:"Issue a TLS certificate for a node or a platform."`
 }
 

@@ -5,13 +5,13 @@ package setupcmd
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"io"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -23,10 +23,10 @@ import (
 	"gongji/federation/root"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command/internal/accesscmd"
-	"gongji/gateway/command/internal/accounts"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/mail"
 	"gongji/gateway/config"
+	backups "gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/cluster/kit"
 	"gongji/gateway/internal/cluster/setup"
 	"gongji/gateway/internal/domain/operator"
@@ -34,9 +34,9 @@ import (
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/support/lists"
-	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/trust"
 	"gongji/internal/bilingual"
+	"gongji/internal/yamltext"
 )
 
 // regionFile is region.yaml. Its paths are relative to its folder.
@@ -70,6 +70,8 @@ type regionFile struct {
 		Name     string `yaml:"name"`
 		Balance  string `yaml:"balance"`
 	} `yaml:"core_sample"`
+
+	path string // of the file itself
 }
 
 type staffEntry struct {
@@ -80,84 +82,75 @@ type staffEntry struct {
 type platformEntry struct {
 	Request      string   `yaml:"request"`
 	Roles        []string `yaml:"roles"`
-	Institutions []string `yaml:"institutions"`
+	Institutions codeList `yaml:"institutions"`
 }
 
-// nodeList says where the nodes run, in region.yaml and on the command line of a restore.
-type nodeList struct {
-	Nodes []string `required:"" placeholder:"ID[=HOST]" yaml:"nodes" help:"Nodes, this one first."`
-	Sites []string `placeholder:"SITE" yaml:"sites" help:"Data center of each node, in the order of --nodes."`
-	Names []string `placeholder:"HOST" yaml:"names" help:"Further host names for every node's certificate."`
-	Port  int      `default:"18000" yaml:"port" help:"API port. Admin and peer ports follow."`
+// codeList is a list of codes, or a single word such as all.
+type codeList []string
+
+// UnmarshalYAML accepts both forms.
+func (l *codeList) UnmarshalYAML(n *yaml.Node) error {
+	if n.Kind == yaml.ScalarNode {
+		*l = codeList{n.Value}
+		return nil
+	}
+	return n.Decode((*[]string)(l))
 }
 
-const (
-	defaultPort = 18000
-	portMax     = 65000
-	namesMax    = 16
-)
+// sampleRules stands in place of the rules' file.
+const sampleRules = "sample"
 
-// newPlan returns a plan with the nodes.
-func (l nodeList) newPlan(region string) (setup.Plan, error) {
-	plan := setup.Plan{Region: region, Names: l.Names}
-	if len(l.Nodes) == 0 || len(l.Nodes) > config.MembersMax || l.Port < 1 || l.Port > portMax {
-		return plan, cli.RefuseWith("list 1 to %d nodes, and choose a port from 1 to %d", "请列出 1 至 %d 个节点，端口应在 1 至 %d 之间",
-			config.MembersMax, portMax)
-	}
-	if len(l.Names) > namesMax || slices.ContainsFunc(l.Names, func(name string) bool { return !isHost(name) }) {
-		return plan, cli.RefuseWith("names: list at most %d host names or addresses, without ports",
-			"names：最多列出 %d 个不带端口的主机名或地址", namesMax)
-	}
-	nodes, err := (&regionInit{Nodes: l.Nodes, Port: l.Port}).planNodes()
-	if err == nil {
-		err = assignSites(nodes, l.Sites)
-	}
-	for _, n := range nodes {
-		node := setup.NodeAt(n.ID, n.Reach.Peer)
-		node.Site = n.Site
-		plan.Nodes = append(plan.Nodes, node)
-	}
-	return plan, err
-}
+// quotedValue matches a value in a message of the YAML decoder. It may be a person's.
+var quotedValue = regexp.MustCompile(" `[^`]*`")
 
+// readRegionFile leaves Core empty for the embedded account store, and Rules for the sample rules.
 func readRegionFile(path string) (*regionFile, error) {
-	f := &regionFile{nodeList: nodeList{Port: defaultPort}}
-	text, err := textfile.Read(path, config.FileMax)
-	if err == nil {
-		text, err = textfile.DecodeText(text)
-	}
+	text, err := mail.ReadMailed(path, config.FileMax)
 	if err != nil {
 		return nil, err
 	}
+	f := &regionFile{nodeList: nodeList{Port: defaultPort}}
 	d := yaml.NewDecoder(bytes.NewReader(text))
 	d.KnownFields(true)
-	if err = d.Decode(f); err == nil && !errors.Is(d.Decode(new(yaml.Node)), io.EOF) {
-		err = cli.Errorf("the file has more than one YAML document")
+	if err = d.Decode(f); err != nil && !errors.Is(err, io.EOF) {
+		err = bilingual.Edit(cli.ExplainYAML(err), func(s string) string { return quotedValue.ReplaceAllString(s, "") })
+	} else {
+		err = cmp.Or(config.RejectMisleadingTexts(text), f.checkRequired())
 	}
-	if err != nil && !errors.Is(err, io.EOF) {
+	if err = cmp.Or(yamltext.Check(text), err); err != nil {
 		fix := bilingual.Errorf("Compare the file with docs/operations/setup.md.", "请对照该页更正。")
-		return nil, cli.RefusedErrorf("%s: %w\n%w", path, cli.ExplainYAML(err), fix)
+		return nil, cli.RefusedErrorf("%s: %w\n%w", path, err, fix)
 	}
-	if f.Invitation == "" || f.Safe == "" || f.Backup.Target == "" {
-		return nil, cli.RefuseWith("%s must set invitation, safe and backup.target: see docs/operations/setup.md",
-			"%s 须填写 invitation、safe 和 backup.target：见 docs/operations/setup.md", path)
+	if f.Core == config.AdapterEmbedded {
+		f.Core = ""
 	}
-	dir, err := filepath.Abs(filepath.Dir(path))
-	f.resolvePaths(dir)
+	if f.Rules == sampleRules {
+		f.Rules = ""
+	}
+	if f.path, err = filepath.Abs(path); err == nil {
+		f.resolvePaths()
+	}
 	return f, err
 }
 
-func (f *regionFile) resolvePaths(dir string) {
-	paths := []*string{
-		&f.Invitation, &f.Safe, &f.Core, &f.CoreOwner, &f.People, &f.Rules, &f.Institutions,
-		&f.Backup.S3File,
+func (f *regionFile) checkRequired() error {
+	switch {
+	case f.Invitation == "" || f.Safe == "" || f.Backup.Target == "":
+		return bilingual.Errorf("set invitation, safe and backup.target", "须填写 invitation、safe 和 backup.target")
+	case f.Core == "":
+		return bilingual.Errorf("set core to the file that connects the core system. Write core: embedded only if the "+
+			"gateway itself is to keep the accounts, which cannot be changed later",
+			"须在 core 中填写连接核心系统的文件。仅当由网关自己保存账户时才写 core: embedded，此后不能更改")
+	case f.Rules == "":
+		return bilingual.Errorf("set rules to the file with the region's rules. For a trial, write rules: sample",
+			"须在 rules 中填写本统筹区的规则文件。试用时可写 rules: sample")
 	}
-	if !strings.Contains(f.Backup.Target, "://") {
-		paths = append(paths, &f.Backup.Target)
-	}
-	if f.SafePassphraseFile != promptWord {
-		paths = append(paths, &f.SafePassphraseFile)
-	}
+	return nil
+}
+
+// listInputs returns the settings that name a file which only the setup reads.
+func (f *regionFile) listInputs() []*string {
+	paths := []*string{&f.path, &f.Invitation, &f.Core, &f.People, &f.Rules, &f.Institutions}
 	for i := range f.Officers {
 		paths = append(paths, &f.Officers[i])
 	}
@@ -167,11 +160,65 @@ func (f *regionFile) resolvePaths(dir string) {
 	for i := range f.Platforms {
 		paths = append(paths, &f.Platforms[i].Request)
 	}
+	return paths
+}
+
+func (f *regionFile) resolvePaths() {
+	paths := append(f.listInputs(), &f.Safe, &f.CoreOwner, &f.Backup.S3File)
+	if !strings.Contains(f.Backup.Target, "://") {
+		paths = append(paths, &f.Backup.Target)
+	}
+	if f.SafePassphraseFile != promptWord {
+		paths = append(paths, &f.SafePassphraseFile)
+	}
 	for _, p := range paths {
 		if *p != "" && !filepath.IsAbs(*p) {
-			*p = filepath.Join(dir, *p)
+			*p = filepath.Join(filepath.Dir(f.path), *p)
 		}
 	}
+}
+
+// checkPlaces rejects a safe or a backup that would end up on the node's own disk, or in another region's.
+func (f *regionFile) checkPlaces(node, region string) error {
+	isFolder := !strings.Contains(f.Backup.Target, "://")
+	switch parent := filepath.Dir(filepath.Clean(f.Safe)); {
+	case backups.IsInside(f.Safe, node) || isFolder && backups.IsInside(f.Safe, f.Backup.Target):
+		return cli.RefuseWith("safe must be outside the node's folder and the backup: choose a removable disk, and lock "+
+			"it away afterward", "safe 不能位于节点目录或备份位置内：请使用可移动磁盘，并在事后存入保险柜")
+	case cli.IsMissing(parent):
+		return cli.RefuseWith("%s does not exist: mount the removable disk, or correct safe",
+			"%s 不存在：请挂载可移动磁盘，或更正 safe", parent)
+	case filepath.IsAbs(f.SafePassphraseFile) && backups.IsInside(f.SafePassphraseFile, node):
+		return cli.RefuseWith("%s would stay on the node: keep the passphrase elsewhere, or omit safe_passphrase_file",
+			"%s 会留在节点上：请将口令另行保管，或删去 safe_passphrase_file", f.SafePassphraseFile)
+	case isFolder && backups.IsInside(f.Backup.Target, node):
+		return cli.RefuseWith("backup.target must be outside the node's folder: choose shared storage at another site",
+			"backup.target 不能位于节点目录内：请使用异地的共享存储")
+	case isFolder && cli.IsMissing(f.Backup.Target):
+		return refuseMissingTarget(f.Backup.Target)
+	}
+	return checkOwnSafe(f.Safe, region)
+}
+
+// readCore returns the settings of the core's file. That file must choose the adapter, because the choice is permanent.
+func (f *regionFile) readCore() (config.Config, error) {
+	if f.Core == "" {
+		return config.Default(), nil
+	}
+	c, err := config.LoadAdapter(f.Core)
+	text, unread := mail.ReadMailed(f.Core, config.FileMax)
+	if err = cmp.Or(err, unread); err != nil {
+		return c, err
+	}
+	var chosen struct{ Adapter struct{ Kind string } }
+	if err = c.RejectMisleading(); err == nil && (yaml.Unmarshal(text, &chosen) != nil || chosen.Adapter.Kind == "") {
+		err = bilingual.Errorf("set adapter.kind to postgres, mysql, rest or embedded",
+			"请将 adapter.kind 设为 postgres、mysql、rest 或 embedded")
+	}
+	if err != nil {
+		return c, cli.RefusedErrorf("%s: %w", f.Core, err)
+	}
+	return c, nil
 }
 
 // readBank returns the bank account, if the directory can list it.
@@ -212,7 +259,7 @@ func (f *regionFile) readStaff(plan *setup.Plan, content *setup.Content, c confi
 			return cli.RefuseWith("%s has the name or the key of another card: list each person once",
 				"%s 的姓名或密钥与另一份登记文件相同：每人只能列出一次", e.Card)
 		}
-		who := setup.Person{Name: card.Name, Role: e.Role, Public: card.Public}
+		who := setup.Person{Name: card.Name, Role: e.Role, Public: card.Public, Card: card.Digest(emm.New().Sum)}
 		if e.Role == operator.RoleSecurity {
 			who.Recovery = card.Recovery.Public
 			content.Recovery = append(content.Recovery, access.RecoveryKey{Holder: who.Name, Public: who.Recovery})
@@ -253,7 +300,10 @@ func (f *regionFile) readPlatforms(plan *setup.Plan, c *config.Config) error {
 			return cli.RefuseWith("%s: choose roles from all, read, payments, grants, refunds, statements and supervision",
 				"%s：roles 请从 all、read、payments、grants、refunds、statements 和 supervision 中选择", e.Request)
 		}
-		if e.Institutions, err = api.ParseInstitutions(e.Institutions, e.Roles); err != nil {
+		if e.Institutions, err = api.ParseInstitutions(e.Institutions, e.Roles); err == nil {
+			err = api.CheckKeyReach(e.Roles, e.Roles, e.Institutions)
+		}
+		if err != nil {
 			return cli.RefusedErrorf("%s: %w", e.Request, err)
 		}
 		digest := sha256.Sum256(request.TLSPublic)
@@ -271,15 +321,9 @@ func (f *regionFile) readPlatforms(plan *setup.Plan, c *config.Config) error {
 
 // newConfig returns the founder's configuration. Only the user's own files have absolute paths.
 func (f *regionFile) newConfig(invitation *papers.Invitation, plan *setup.Plan) (config.Config, error) {
-	c := config.Default()
-	if f.Core != "" {
-		var err error
-		if c, err = config.LoadAdapter(f.Core); err != nil {
-			return c, err
-		}
-		if err = c.RejectMisleading(); err != nil {
-			return c, err
-		}
+	c, err := f.readCore()
+	if err != nil {
+		return c, err
 	}
 	own := plan.Nodes[0]
 	c.Region, c.NodeID, c.Listen, c.Peers, c.DataDir = plan.Region, own.ID, own.Listen(), plan.Peers(), kit.DataFolder
@@ -288,7 +332,7 @@ func (f *regionFile) newConfig(invitation *papers.Invitation, plan *setup.Plan) 
 	c.APITLS = config.APITLS{CertFile: kit.CertificateFile, KeyFile: kit.KeyFile, ClientCAFile: platformsCA + ".crt"}
 	c.Keys = config.Keys{Dir: kit.KeysFolder, KEKFile: kit.KEKFile}
 	c.Operators.None, c.Operators.File = false, operatorsName
-	c.SetupFile, c.RulesFile = setupName, cmp.Or(f.Rules, c.RulesFile)
+	c.SetupFile, c.RulesFile = setupName, f.Rules
 	c.Backup.Target, c.Backup.S3File = f.Backup.Target, f.Backup.S3File
 	c.Directory = config.Directory{
 		File: mail.DirectoryName, Threshold: invitation.Roots.Threshold, RequireCertificates: true,
@@ -301,39 +345,6 @@ func (f *regionFile) newConfig(invitation *papers.Invitation, plan *setup.Plan) 
 	if invitation.Kafka.CA != "" {
 		c.Kafka.TLS.CAFile = kafkaCAName
 	}
-	err := f.readPlatforms(plan, &c)
+	err = f.readPlatforms(plan, &c)
 	return c, cmp.Or(err, c.Validate())
-}
-
-// warnOfUnlisted finds mistyped codes. It only warns, because the rules can list institutions too.
-func (f *regionFile) warnOfUnlisted(p *cli.Program, list []admin.Institution) {
-	for _, e := range f.Platforms {
-		for _, code := range e.Institutions {
-			if !slices.ContainsFunc(list, func(i admin.Institution) bool { return i.Code == code }) {
-				p.Warn("warning: %[1]s lacks the institution %[2]s of %[3]s. Check the code, unless the rules list it / "+
-					"警告：%[1]s 中没有 %[3]s 的机构 %[2]s。除非规则中已列出，请核对该代码\n", f.Institutions, code, e.Request)
-			}
-		}
-	}
-}
-
-// readTables reads the institutions into the content, and the insured people into the files.
-func (f *regionFile) readTables(
-	ctx context.Context, p *cli.Program, content *setup.Content, files folderContent,
-) error {
-	if f.Institutions != "" {
-		list, err := (&accounts.InstitutionsImport{File: f.Institutions, Action: "put"}).ReadFile(ctx, p)
-		if err != nil {
-			return errors.Join(err, cli.RefuseWith("correct %s, or omit it and run gateway institutions import after the start",
-				"请更正 %s，或先删去该项，启动后再执行 gateway institutions import", f.Institutions))
-		}
-		content.Institutions = list.Put
-		f.warnOfUnlisted(p, list.Put)
-	}
-	if f.People == "" {
-		return nil
-	}
-	var err error
-	files[peopleName], err = (&regionInit{People: f.People}).convertPeople(ctx, p)
-	return err
 }

@@ -140,8 +140,7 @@ func (c *regionRestore) addTarget(ctx context.Context, p *cli.Program, d *setup.
 	case c.BackupS3File != "":
 		err = kit.AddFile(d.Files, targetName, c.BackupS3File)
 	case cli.IsMissing(target):
-		err = cli.RefuseWith("%s does not exist: mount the shared storage on every node, and create this folder",
-			"%s 不存在：请在每个节点上挂载共享存储，并创建该目录", target)
+		err = refuseMissingTarget(target)
 	default:
 		target, err = filepath.Abs(target)
 	}
@@ -152,6 +151,11 @@ func (c *regionRestore) addTarget(ctx context.Context, p *cli.Program, d *setup.
 	check := nodecmd.NewChecker(p, config.Config{Region: d.Plan.Region, DataDir: c.folder().Path(kit.DataFolder)}, nil)
 	check.CheckBackup(ctx, target, c.BackupS3File)
 	return check.Outcome()
+}
+
+func refuseMissingTarget(folder string) error {
+	return cli.RefuseWith("%s does not exist: mount the shared storage on every node, and create this folder",
+		"%s 不存在：请在每个节点上挂载共享存储，并创建该目录", folder)
 }
 
 // changeTarget writes the plan's backup target into a kit that checkKit has staged. Old nodes do not write to another

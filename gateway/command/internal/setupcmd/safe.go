@@ -5,6 +5,7 @@ package setupcmd
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"io/fs"
@@ -16,6 +17,7 @@ import (
 	"gongji/gateway/command/internal/cli"
 	backups "gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/cluster/setup"
+	"gongji/gateway/internal/formats/tlsca"
 	"gongji/gateway/internal/support/textfile"
 )
 
@@ -24,12 +26,11 @@ const recoveryKeyName = "recovery.key"
 // safe has the passphrase that opens every encrypted key among some files.
 type safe struct {
 	keys       []string     // the files, which may be missing
-	kek        *keyfile.KEK // nil if the keys stay unencrypted
+	kek        *keyfile.KEK // nil if a command only reads an unencrypted key of an earlier release
 	passphrase []byte
 }
 
-// unlockSafe prepares a command that may write to the safe. A passphrase's source asks for an encrypted safe, and a
-// safe with one encrypted key stays encrypted.
+// unlockSafe prepares a command that may write to the safe. It always needs a passphrase.
 func unlockSafe(p *cli.Program, dir, source string) (*safe, error) {
 	if source != "" && source != promptWord && backups.IsInside(source, dir) {
 		return nil, cli.RefuseWith("%s is in the folder that it protects: keep the passphrase elsewhere",
@@ -45,9 +46,10 @@ func unlockKey(p *cli.Program, path, source string) (*safe, error) {
 	if err != nil {
 		return nil, err
 	}
-	if source != "" && !keyfile.IsEncrypted(raw) {
-		p.Warn("warning: %[1]s is not encrypted, so the passphrase is not used / 警告：%[1]s 未加密，因此未使用口令\n", path)
-		source = ""
+	if !keyfile.IsEncrypted(raw) {
+		p.Warn("warning: %[1]s is not encrypted. Encrypt the safe with gateway region upkeep / "+
+			"警告：%[1]s 未加密。请用 gateway region upkeep 加密离线目录\n", path)
+		return &safe{}, nil
 	}
 	return unlockKeys(p, source, path)
 }
@@ -63,9 +65,6 @@ func unlockKeys(p *cli.Program, source string, keys ...string) (*safe, error) {
 		if keyfile.IsEncrypted(raw) {
 			encrypted = append(encrypted, path)
 		}
-	}
-	if source == "" && encrypted == nil {
-		return s, nil
 	}
 	var err error
 	if s.passphrase, err = readSafePassphrase(p, source, encrypted == nil); err != nil {
@@ -87,12 +86,25 @@ func refuseSafePassphrase(path string) error {
 		"该口令无法打开 %s：请核对离线目录的口令，或使用该文件的完好副本", path)
 }
 
-func (s *safe) isEncrypted() bool { return s.kek != nil }
+// checkOwnSafe rejects the safe of another region, whose recovery key would then open both.
+func checkOwnSafe(dir, region string) error {
+	for _, name := range []string{cli.NodesCA, platformsCA} {
+		root, err := textfile.Read(filepath.Join(dir, authorityFolder, name+".crt"), textfile.SmallMax)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if chain, failed := tlsca.ParseChain(root); failed != nil || chain[0].Subject.CommonName != region+" "+name {
+			return cmp.Or(err, cli.RefuseWith("%s belongs to another region: give each region its own safe",
+				"%s 属于其他统筹区：请为每个统筹区使用单独的 safe 目录", dir))
+		}
+	}
+	return nil
+}
 
 // read returns a key, whether it is encrypted or not.
 func (s *safe) read(path string) ([]byte, error) {
 	raw, err := textfile.Read(path, textfile.SmallMax)
-	if err != nil || !s.isEncrypted() || !keyfile.IsEncrypted(raw) {
+	if err != nil || s.kek == nil || !keyfile.IsEncrypted(raw) {
 		return raw, err
 	}
 	if raw, err = s.kek.Decrypt(emm.New(), raw); err != nil {
@@ -101,31 +113,23 @@ func (s *safe) read(path string) ([]byte, error) {
 	return raw, nil
 }
 
-// write replaces a file in one step, and waits until it is on the disk.
+// write encrypts a key, replaces its file in one step, and waits until it is on the disk.
 func (s *safe) write(path string, key []byte) error {
-	if s.isEncrypted() {
-		sealed, err := s.kek.Encrypt(emm.New(), key)
-		if err != nil {
-			return err
-		}
-		if opened, _ := s.kek.Decrypt(emm.New(), sealed); !bytes.Equal(opened, key) { // The file may be the only copy.
-			return refuseSafePassphrase(path)
-		}
-		key = sealed
+	sealed, err := s.kek.Encrypt(emm.New(), key)
+	if err != nil {
+		return err
 	}
-	if target, err := filepath.EvalSymlinks(path); err == nil {
+	if opened, _ := s.kek.Decrypt(emm.New(), sealed); !bytes.Equal(opened, key) { // The file may be the only copy.
+		return refuseSafePassphrase(path)
+	}
+	if target, failed := filepath.EvalSymlinks(path); failed == nil {
 		path = target
 	}
-	return setup.Folder(filepath.Dir(path)).Write(filepath.Base(path), key)
+	return setup.Folder(filepath.Dir(path)).Write(filepath.Base(path), sealed)
 }
 
 // lock encrypts the keys that are not encrypted yet, and opens all files again with nothing but the passphrase.
 func (s *safe) lock(p *cli.Program) error {
-	if !s.isEncrypted() {
-		p.Warn("warning: the keys in the safe are not encrypted. See docs/operations/setup.md#the-safe / " +
-			"警告：离线目录中的密钥未加密，见 docs/operations/setup.zh-CN.md 的“离线目录”\n")
-		return nil
-	}
 	fresh, err := keyfile.PassphraseKEK(s.passphrase, keyfile.DefaultCost())
 	for _, path := range s.keys {
 		if err == nil && !cli.IsMissing(path) {

@@ -15,9 +15,9 @@ import (
 
 const promptWord = "prompt" // in place of the passphrase's file
 
-// safeFlag is the flag of the commands that only read the safe.
+// safeFlag is the flag of the commands that open the safe.
 type safeFlag struct {
-	SafePassphraseFile string `placeholder:"FILE" help:"Passphrase of an encrypted safe. Default: a prompt."`
+	SafePassphraseFile string `placeholder:"FILE" help:"Passphrase of the safe. Default: a prompt."`
 }
 
 // readSafePassphrase reads the file that source names, or else prompts. A new passphrase is typed twice.

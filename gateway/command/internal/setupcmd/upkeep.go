@@ -25,8 +25,7 @@ type regionUpkeep struct {
 	Safe      string   `arg:"" help:"The region's offline folder. A missing recovery.key is created in it."`
 	Officers  []string `placeholder:"CARD" help:"Cards of two or more security officers. Needed the first time."`
 	OutsideCA bool     `name:"outside-ca" help:"Use no online CA, because an outside CA issues the TLS certificates."`
-
-	SafePassphraseFile string `placeholder:"FILE" help:"Encrypt or open the safe with this passphrase, or prompt."`
+	safeFlag
 }
 
 // Run proposes the upkeep.
@@ -62,7 +61,7 @@ func (c *regionUpkeep) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	order.Offline, order.SafeEncrypted = key.Public(), offline.isEncrypted()
+	order.Offline, order.SafeEncrypted = key.Public(), true
 	if err = p.Print("%s: keep this recovery key offline. Its public key: %s\n", path,
 		base64.StdEncoding.EncodeToString(order.Offline)); err != nil {
 		return err

@@ -27,6 +27,7 @@ import (
 
 	"gongji/gateway/internal/support/textfile"
 	"gongji/internal/bilingual"
+	"gongji/internal/yamltext"
 )
 
 const (
@@ -108,7 +109,7 @@ func watchClient(file string, files *textfile.Watch) (*textfile.Cache[*minio.Cli
 func readSettings(file string) (bucketSettings, error) {
 	var s bucketSettings
 	text, err := textfile.ReadPrivate(file, settingsMax)
-	if err != nil {
+	if err = cmp.Or(err, yamltext.Check(text)); err != nil {
 		return s, err
 	}
 	decoder := yaml.NewDecoder(bytes.NewReader(text))

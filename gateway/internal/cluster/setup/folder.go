@@ -4,6 +4,7 @@ package setup
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"gongji/crypto"
 	"gongji/gateway/config"
@@ -30,6 +32,11 @@ const (
 	AuditFile    = "setup-audit.jsonl"
 	// StagedConfig becomes the configuration when everything else is in place.
 	StagedConfig = kit.ConfigFile + ".new"
+	// UsedFolder has the files in which a change would have no effect, because they are read only once.
+	UsedFolder = "used-at-setup"
+
+	kitRules     = "rules.yaml"
+	initialRules = UsedFolder + "/initial-rules.yaml"
 )
 
 const (
@@ -91,6 +98,10 @@ type Draft struct {
 	Reply map[string][]byte `json:"reply,omitempty"`
 	Login config.KafkaSASL  `json:"login,omitzero"` // from the reply
 
+	// Inputs are the user's files in the folder, and OwnerLogin is the one with the database owner's login.
+	Inputs     []string `json:"inputs,omitempty"`
+	OwnerLogin string   `json:"owner_login,omitempty"`
+
 	Locked *kit.Locked `json:"locked,omitempty"` // of a restore
 
 	// Outdated has the digests of the used tokens that name an earlier address or CA of the founder.
@@ -99,7 +110,7 @@ type Draft struct {
 
 // Write replaces a file atomically and durably. Only the owner can read it.
 func (f Folder) Write(name string, content []byte) error {
-	file, err := os.CreateTemp(string(f), name+".*.part")
+	file, err := os.CreateTemp(string(f), filepath.Base(name)+".*.part")
 	if err != nil {
 		return err
 	}
@@ -114,7 +125,7 @@ func (f Folder) rename(path, name string) error {
 	if err := os.Rename(path, f.Path(name)); err != nil {
 		return err
 	}
-	dir, err := os.Open(string(f))
+	dir, err := os.Open(filepath.Dir(f.Path(name)))
 	if err != nil {
 		return err
 	}
@@ -215,21 +226,16 @@ var kitFileName = regexp.MustCompile(`^[a-z][a-z0-9.-]{0,63}$`)
 // Stage writes a release, except for the keys, and returns the configuration in StagedConfig. An empty dataDir is the
 // default. A restore has no certificate until it has read the online CA.
 func (f Folder) Stage(r *Release, dataDir string) (config.Config, error) {
-	for name, content := range r.Kit.Files {
-		if !kitFileName.MatchString(name) || name == kit.KeyFile || name == kit.KEKFile || name == stateFile {
-			return config.Config{}, fmt.Errorf("the region has sent a file with the invalid name %q", name)
-		}
-		if name == kit.ConfigFile {
-			name = StagedConfig
-		}
-		if err := f.Write(name, content); err != nil {
-			return config.Config{}, err
-		}
+	if err := f.writeKit(r.Kit.Files); err != nil {
+		return config.Config{}, err
 	}
 	c, err := config.Read(f.Path(StagedConfig))
 	s, unread := f.ReadState()
 	if err = errors.Join(err, unread, s.CheckDevice(r.Kit.Keys)); err != nil {
 		return c, err
+	}
+	if c.RulesFile == kitRules {
+		c.RulesFile = initialRules
 	}
 	if s.Module.Module != "" {
 		c.Keys = kit.MoveKeys(c.Keys, s.Module)
@@ -245,6 +251,24 @@ func (f Folder) Stage(r *Release, dataDir string) (config.Config, error) {
 		return c, err
 	}
 	return config.Load(f.Path(StagedConfig))
+}
+
+func (f Folder) writeKit(files map[string][]byte) error {
+	for name, content := range files {
+		if !kitFileName.MatchString(name) || name == kit.KeyFile || name == kit.KEKFile || name == stateFile {
+			return fmt.Errorf("the region has sent a file with the invalid name %q", name)
+		}
+		switch name {
+		case kit.ConfigFile:
+			name = StagedConfig
+		case kitRules:
+			name = initialRules
+		}
+		if err := cmp.Or(os.MkdirAll(filepath.Dir(f.Path(name)), 0o700), f.Write(name, content)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 const header = "# One node of a region. Omitted settings have their defaults: see docs/reference/configuration.md.\n" +
@@ -266,12 +290,42 @@ func (r *Release) personalize(c config.Config, dataDir string) config.Config {
 // Commit makes the staged configuration the node's configuration.
 func (f Folder) Commit() error { return f.rename(f.Path(StagedConfig), kit.ConfigFile) }
 
-// Finish removes the files of the setup, which contain the key that decrypts the release.
+// Finish removes the files of the setup, which contain the key that decrypts the release. It also clears the user's
+// files away, so that nobody edits one in vain.
 func (f Folder) Finish() error {
-	for _, name := range []string{progressFile, stateFile} {
-		if err := os.Remove(f.Path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	s, err := f.ReadState()
+	if err == nil && s.Draft != nil {
+		err = f.clearInputs(s.Draft)
+	}
+	if err != nil {
+		return err
+	}
+	return cmp.Or(ignoreMissing(os.Remove(f.Path(progressFile))), ignoreMissing(os.Remove(f.Path(stateFile))))
+}
+
+// clearInputs keeps a file that has the name of the node's own copy, and so has become that copy.
+func (f Folder) clearInputs(d *Draft) error {
+	isLive := func(name string) bool { return d.Files[name] != nil && name != kitRules }
+	if d.OwnerLogin != "" && !isLive(d.OwnerLogin) {
+		if err := ignoreMissing(os.Remove(f.Path(d.OwnerLogin))); err != nil {
+			return err
+		}
+	}
+	for _, name := range slices.DeleteFunc(d.Inputs, isLive) {
+		to := f.Path(filepath.Join(UsedFolder, name))
+		if to == f.Path(initialRules) { // That is the approved copy.
+			to += ".original"
+		}
+		if err := cmp.Or(os.MkdirAll(f.Path(UsedFolder), 0o700), ignoreMissing(os.Rename(f.Path(name), to))); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func ignoreMissing(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
 }

@@ -93,7 +93,7 @@ func NewRoot(name string, now time.Time) (CA, error) {
 	return newRoot(formOfCA(name, now, rootYears, 1))
 }
 
-// NewLoneRoot creates a root that may have no CA below it, as gateway region init uses it.
+// NewLoneRoot creates a root that may have no CA below it, as in a region that was set up by hand.
 func NewLoneRoot(name string, now time.Time) (CA, error) {
 	return newRoot(formOfCA(name, now, onlineYears, 0))
 }
@@ -111,7 +111,7 @@ func newRoot(form *x509.Certificate) (CA, error) {
 	return CA{Root: encode(der), Certificate: encode(der), Key: text}, err
 }
 
-// Online creates an online CA below a root. The roots of gateway region init allow none, so such a root is returned
+// Online creates an online CA below a root. A root from NewLoneRoot allows none, so it is returned
 // unchanged and becomes the online CA itself.
 func (c CA) Online(now time.Time) (CA, error) {
 	pair, err := tls.X509KeyPair(c.Certificate, c.Key)

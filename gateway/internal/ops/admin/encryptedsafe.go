@@ -14,11 +14,11 @@ func (s *Server) adviseSafe(in ledger.InForce) []admin.Finding {
 		return nil
 	}
 	fix := admin.Words{
-		ZH: "请执行 gateway region upkeep SAFE --safe-passphrase-file prompt，见 docs/operations/setup.md。",
-		EN: "Run gateway region upkeep SAFE --safe-passphrase-file prompt. See docs/operations/setup.md.",
+		ZH: "请执行 gateway region upkeep SAFE，见 docs/operations/setup.md。",
+		EN: "Run gateway region upkeep SAFE. See docs/operations/setup.md.",
 	}
 	return []admin.Finding{{
-		Step: "safe", Fix: fix,
+		Step: "safe", Fix: fix, Failed: in.Upkeep != nil, // A region without the upkeep has no way to report it.
 		What: admin.Words{ZH: "尚未确认离线目录中的密钥已加密", EN: "the keys in the safe are not known to be encrypted"},
 	}}
 }
