@@ -17,6 +17,7 @@ import (
 	"gongji/adapters/embedded"
 	"gongji/consensus"
 	"gongji/consensus/raftlog"
+	"gongji/crypto"
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/config"
@@ -101,6 +102,7 @@ func (n *Node) openBackupTarget() error {
 		if err != nil {
 			return fmt.Errorf("node: backup.target: %w", err)
 		}
+		n.backupTarget.UseKeys(n.backupKeys())
 	}
 	n.shipper = &backup.Shipper{
 		Target: n.backupTarget, Config: n.cfg, Logger: n.deps.Logger, Record: n.recordBackup,
@@ -112,6 +114,13 @@ func (n *Node) openBackupTarget() error {
 		},
 	}
 	return nil
+}
+
+func (n *Node) backupKeys() backup.Keys {
+	return backup.Keys{
+		Region: n.cfg.Region, Suite: n.sealer.suite, InForce: func() ledger.InForce { return n.ledger.InForce() },
+		WithRing: func(work func(crypto.KeyKeeper) error) error { return work(n.guard) },
+	}
 }
 
 // chooseSnapshotSigner returns nil in a simulation, whose snapshots gateway backup cannot reach.

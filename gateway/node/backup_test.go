@@ -21,8 +21,13 @@ import (
 
 	"gongji/consensus"
 	"gongji/consensus/raftlog"
+	"gongji/crypto"
+	"gongji/crypto/keyfile"
+	"gongji/crypto/sm/emm"
+	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command"
+	"gongji/gateway/config"
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/fsm/access"
@@ -52,12 +57,48 @@ type backupDrill struct {
 func (d *backupDrill) saveConfig() string {
 	c := d.cfg
 	c.Listen.API, c.Listen.Admin, c.Kafka.Brokers = "127.0.0.1:18000", "127.0.0.1:18001", []string{"127.0.0.1:9092"}
-	c.Keys.Dir, c.Keys.KEKFile = "keys", "kek"
+	c.Keys = d.locateKeys()
 	c.TLS.CertFile, c.TLS.KeyFile, c.TLS.CAFile = "node.crt", "node.key", "ca.crt"
 	text, err := c.Encode()
 	path := filepath.Join(d.f.dir, "gateway.yaml")
 	d.must(err, os.WriteFile(path, text, 0o600))
 	return path
+}
+
+// locateKeys returns the keys for a command on the node's machine. A ring in memory is first copied to a folder.
+func (p *testNode) locateKeys() config.Keys {
+	if p.cfg.Keys.Dir != "" || p.cfg.Keys.Module != "" {
+		return p.cfg.Keys
+	}
+	return p.copyKeys(p.cfg.Region)
+}
+
+// copyKeys adds the region's keys to the folder of a name, which it creates if necessary.
+func (p *testNode) copyKeys(name string) config.Keys {
+	p.f.t.Helper()
+	k := config.Keys{Dir: filepath.Join(p.f.dir, name+"-keys"), KEKFile: filepath.Join(p.f.dir, name+"-kek")}
+	own, err := keyfile.ReadKEK(k.KEKFile)
+	if err != nil {
+		own = must(keyfile.CreateKEK(k.KEKFile))
+	}
+	ring, shared := must(keyfile.Open(k.Dir, own, emm.New())), p.f.keys.Regions[federation.Region(p.cfg.Region)].Ring
+	way := must(keyfile.RawKEK(make([]byte, keyfile.KEKSize)))
+	for _, key := range shared.Infos() {
+		if _, err = os.Stat(filepath.Join(k.Dir, key.ID+".key")); err != nil {
+			must(ring.Restore(must(shared.Export(key.ID, way)), way))
+		}
+	}
+	p.f.require(ring.Close())
+	return k
+}
+
+// openTarget opens a folder with the region's keys.
+func (p *testNode) openTarget(dir string) *backup.Target {
+	target := must(backup.Open(dir, "", backup.Deps{}))
+	target.UseKeys(backup.Keys{Suite: emm.New(), WithRing: func(work func(crypto.KeyKeeper) error) error {
+		return work(p.f.keys.Regions[federation.Region(p.cfg.Region)].Ring)
+	}})
+	return target
 }
 
 func (d *backupDrill) must(all ...error) {
@@ -85,7 +126,7 @@ func (d *backupDrill) take(want error, more ...string) string {
 
 func (d *backupDrill) verify(want error) {
 	d.t.Helper()
-	d.run(want, "backup", "verify", "--from", d.target)
+	d.run(want, "backup", "verify", "--config", d.saveConfig(), "--from", d.target)
 }
 
 func (d *backupDrill) restore(want error, more ...string) string {
@@ -226,7 +267,7 @@ func (d *backupDrill) checkTarget() {
 	}
 	before := readArchives()
 	d.take(nil)
-	d.must(os.RemoveAll(d.dir + "/archives/evidence"))
+	d.must(os.RemoveAll(d.dir + "/encrypted/archives/evidence"))
 	d.verify(backup.ErrDamaged)
 	d.take(nil) // mends it
 	d.must(os.RemoveAll(d.cfg.DataDir+"/evidence"), os.RemoveAll(d.cfg.DataDir+"/audit"))
@@ -237,10 +278,10 @@ func (d *backupDrill) checkTarget() {
 	for _, pattern := range []string{
 		"*/backup.json", "*/state/meta.json", "*/state/db/*.sst", "archives/evidence/*.seal.*", "archives/audit/*",
 	} {
-		d.flipByte(d.dir, pattern)
+		d.flipByte(d.dir+"/encrypted", pattern)
 		d.verify(backup.ErrDamaged)
 		d.restore(backup.ErrDamaged)
-		d.flipByte(d.dir, pattern)
+		d.flipByte(d.dir+"/encrypted", pattern)
 	}
 	d.verify(nil)
 	d.restore(nil)
@@ -253,7 +294,7 @@ func (d *backupDrill) checkTarget() {
 func (d *backupDrill) checkLastGood() {
 	before := d.readLastBackup()
 	for _, name := range []string{firstEvidence, firstAudit} {
-		d.must(os.RemoveAll(d.dir + "/archives"))
+		d.must(os.RemoveAll(d.dir + "/encrypted/archives"))
 		d.flipByte(d.cfg.DataDir, name)
 		d.take(backup.ErrIncomplete, "--now")
 		d.verify(backup.ErrIncomplete)
@@ -264,9 +305,10 @@ func (d *backupDrill) checkLastGood() {
 	d.restore(backup.ErrIncomplete)
 	d.wantText(d.restore(nil, "--incomplete"), "audit/ (the file with line")
 	d.cfg.DataDir = own
-	d.flipByte(d.dir, "archives/"+firstEvidence+".*")
+	d.flipByte(d.dir, "encrypted/archives/"+firstEvidence+".*")
 	d.take(backup.ErrDamaged)
-	d.wantText(d.run(nil, "backup", "list", "--from", d.target), ", 0 archive files, 0 missing")
+	listed := d.run(nil, "backup", "list", "--config", d.saveConfig(), "--from", d.target)
+	d.wantText(listed, ", 0 archive files, 0 missing")
 	if last := d.readLastBackup(); !last.At.Equal(before.At) {
 		d.t.Errorf("a bad backup stands in the status: %+v", last)
 	}

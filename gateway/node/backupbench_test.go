@@ -5,6 +5,7 @@ package node_test
 // This file measures continuous backup (R-24). docs/performance.md has the results.
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"io/fs"
@@ -17,8 +18,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
+	"gongji/crypto"
+	"gongji/crypto/sm/emm"
+	"gongji/federation"
 	"gongji/gateway/command"
 	"gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/fsm/ledger"
 )
 
 var backupGrantsFlag = flag.Int("backup-grants", 10_000, "of BenchmarkBackupSize, with ten payments each")
@@ -93,7 +100,7 @@ func BenchmarkBackupLoss(b *testing.B) {
 // findLastShipped returns the highest index in the names of a target's segments.
 func findLastShipped(b *testing.B, target string) uint64 {
 	b.Helper()
-	names, err := filepath.Glob(target + "/log/*/*/*-*-????????????????")
+	names, err := filepath.Glob(target + "/encrypted/log/*/*/*-*-????????????????")
 	var last uint64
 	if len(names) > 0 {
 		_, err = fmt.Sscanf(filepath.Base(names[len(names)-1]), "%d-", &last)
@@ -139,6 +146,53 @@ func BenchmarkBackupCPU(b *testing.B) {
 	b.ReportMetric(100*(used[1]/used[0]-1), "added-%")
 }
 
+// BenchmarkRestoreEncrypted prints the time of gateway restore from an encrypted folder, in percent of the time from a
+// plaintext one. Both have the same snapshot and no log, whose replay would hide the difference.
+func BenchmarkRestoreEncrypted(b *testing.B) {
+	const turns = 8
+	h := makeHistory(b, *backupGrantsFlag)
+	targets := []string{h.shipOnce(b, ledger.FormatBills), h.shipOnce(b, ledger.FormatResults)}
+	h.stop()
+	d := &backupDrill{testNode: h.testNode, t: b}
+	var used [2]float64
+	for turn := range 1 + turns {
+		for i, target := range targets {
+			d.must(os.RemoveAll(h.cfg.DataDir))
+			file, began := d.saveConfig(), time.Now()
+			if d.run(nil, "restore", "--config", file, "--from", target); turn > 0 { // The first turn fills the caches.
+				used[i] += time.Since(began).Seconds()
+			}
+		}
+	}
+	b.ReportMetric(used[0]/turns, "s/plaintext")
+	b.ReportMetric(100*used[1]/used[0], "encrypted-%")
+}
+
+// shipOnce returns a new folder with a snapshot, as the leader uploads it at a format.
+func (h *history) shipOnce(b *testing.B, format int) string {
+	b.Helper()
+	dir, inForce := b.TempDir(), h.node.Service().Ledger.InForce()
+	inForce.Format = format
+	target := must(backup.Open(dir, "", backup.Deps{Hash: emm.New().Sum, Now: time.Now}))
+	target.UseKeys(backup.Keys{
+		Region: h.cfg.Region, Suite: emm.New(), InForce: func() ledger.InForce { return inForce },
+		WithRing: func(work func(crypto.KeyKeeper) error) error { return work(h.region.Ring) },
+	})
+	ctx, cancel := context.WithCancel(b.Context())
+	defer cancel()
+	s := &backup.Shipper{
+		Target: target, Config: h.cfg, Log: h.node.Log(), Logger: h.deps.Logger, MayWrite: func() bool { return true },
+		History: func() ledger.History { return inForce.History },
+		Record:  func(*backup.Manifest) error { cancel(); return nil },
+		Signer: &backup.Signer{
+			Region: h.cfg.Region, Sign: h.region.Sealer.Sign, Logger: h.deps.Logger,
+			Directory: func() *federation.Directory { return inForce.Directory },
+		},
+	}
+	h.f.require(s.RegisterMetrics(prometheus.NewRegistry()), s.Run(ctx))
+	return dir
+}
+
 func measureFolder(b *testing.B, dir string) map[string]int64 {
 	b.Helper()
 	sizes := map[string]int64{}
@@ -164,10 +218,7 @@ func BenchmarkBackupSize(b *testing.B) {
 	const rounds = 20
 	h, dir := makeHistory(b, *backupGrantsFlag), b.TempDir()
 	h.cfg.Backup.KeepAll = true
-	target, err := backup.Open(dir, "", backup.Deps{})
-	if err != nil {
-		b.Fatal(err)
-	}
+	target := h.openTarget(dir)
 	shipSnapshot := func() (int64, int64) {
 		applied := h.node.Log().Status().AppliedIndex
 		h.restartWithBackup(b, dir, time.Second)

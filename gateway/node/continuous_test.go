@@ -197,7 +197,7 @@ func TestRestoreRefusesBadLogAndLeavesFolderUsable(t *testing.T) {
 		awaitShipped(t, r.nodes)
 	}
 	r.loseAll()
-	segments, err := filepath.Glob(r.dir + "/log/*/*/*-*-????????????????")
+	segments, err := filepath.Glob(r.dir + "/encrypted/log/*/*/*-*-????????????????")
 	r.must(err)
 	middle := segments[len(segments)-2]
 	r.flipByte("", middle)

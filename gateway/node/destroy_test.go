@@ -15,43 +15,13 @@ import (
 	"gongji/crypto"
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
-	"gongji/federation"
-	"gongji/gateway/config"
 	"gongji/gateway/internal/fsm/auditlog"
 )
 
 // ownKeys gives a node a folder of its own with a copy of all keys of its region.
 func (p *testNode) ownKeys() {
 	p.f.t.Helper()
-	p.deps.Ring = nil
-	p.cfg.Keys = config.Keys{
-		Dir: filepath.Join(p.f.dir, p.cfg.NodeID+"-keys"), KEKFile: filepath.Join(p.f.dir, p.cfg.NodeID+"-kek"),
-	}
-	own, err := keyfile.CreateKEK(p.cfg.Keys.KEKFile)
-	if err != nil {
-		p.f.t.Fatal(err)
-	}
-	ring, err := keyfile.Open(p.cfg.Keys.Dir, own, emm.New())
-	if err != nil {
-		p.f.t.Fatal(err)
-	}
-	shared := p.f.keys.Regions[federation.Region(p.cfg.Region)].Ring
-	way, err := keyfile.RawKEK(make([]byte, keyfile.KEKSize))
-	if err != nil {
-		p.f.t.Fatal(err)
-	}
-	for _, k := range shared.Infos() {
-		file, err := shared.Export(k.ID, way)
-		if err == nil {
-			_, err = ring.Restore(file, way)
-		}
-		if err != nil {
-			p.f.t.Fatal(err)
-		}
-	}
-	if err := ring.Close(); err != nil {
-		p.f.t.Fatal(err)
-	}
+	p.deps.Ring, p.cfg.Keys = nil, p.copyKeys(p.cfg.NodeID)
 }
 
 // hasKey reports whether a key's file is in the node's own folder.

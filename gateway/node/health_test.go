@@ -271,7 +271,9 @@ func TestBackupBeginsOnlyOnPurpose(t *testing.T) {
 	r.awaitHealth(false, "target is empty.*310000-1, 310000-2, 310000-3")
 	r.run(command.ErrRefused, "backup", "--now", "--config", r.saveConfig(), "--out", next)
 	r.run(nil, "backup", "--now", "--begin", "--config", r.saveConfig(), "--out", next)
-	until(t, "a snapshot is uploaded", func() bool { return len(must(filepath.Glob(next+"/snapshots/*.json"))) > 0 })
+	until(t, "a snapshot is uploaded", func() bool {
+		return len(must(filepath.Glob(next+"/encrypted/snapshots/*.json"))) > 0
+	})
 	r.pay(r.nodes)
 	awaitShipped(t, r.nodes)
 	r.awaitHealth(true, "")

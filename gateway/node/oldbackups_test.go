@@ -48,13 +48,16 @@ func TestBackupsOfReleasesRestoreWhole(t *testing.T) {
 	for release, state := range map[string]string{"0.1.0": "", "0.2.0": "/*/state"} {
 		d := &backupDrill{testNode: newTestbed(t, beijing).newNodes(beijing, 1)[0], t: t}
 		d.useFolder()
+		d.cfg.Keys.Dir, d.cfg.Keys.KEKFile = "lost", "lost-kek"
 		packed, err := zip.OpenReader("testdata/backup-" + release + ".zip")
 		d.must(err, d.listener.Close())
 		d.must(os.CopyFS(d.dir, packed), packed.Close())
 		d.cfg.Backup.Target = d.dir
 		d.restore(backup.ErrUnsigned)
 		d.cfg.Backup.Target = ""
-		d.wantText(d.restore(nil), "not signed")
+		said := d.restore(nil)
+		d.wantText(said, "not signed")
+		d.wantText(said, "keys were not compared")
 		before, _ := d.readSnapshot(d.dir + state)
 		after, h := d.readSnapshot(d.cfg.DataDir + "/state/checkpoints/*")
 		if len(before) == 0 || !maps.Equal(before, after) || h.Stage != ledger.StageRestored {

@@ -108,7 +108,7 @@ func (d *backupDrill) checkPaymentFolder(name string) {
 	d.useFolder()
 	d.take(nil, "--now")
 	d.verify(nil)
-	if stored, _ := filepath.Glob(filepath.Join(d.dir, "archives", name+".*")); len(stored) != 1 {
+	if stored, _ := filepath.Glob(filepath.Join(d.dir, "encrypted/archives", name+".*")); len(stored) != 1 {
 		d.t.Errorf("the backup has %q", stored)
 	}
 }

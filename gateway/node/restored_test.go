@@ -78,7 +78,7 @@ func (p *testNode) writeConfig() string {
 	c := p.cfg
 	c.Listen.API, c.Listen.Admin = "127.0.0.1:18000", "127.0.0.1:18001"
 	c.Kafka.Brokers = []string{"127.0.0.1:9092"}
-	c.Keys.Dir, c.Keys.KEKFile = "keys", "kek"
+	c.Keys = p.locateKeys()
 	c.TLS.CertFile, c.TLS.KeyFile, c.TLS.CAFile = "node.crt", "node.key", "ca.crt"
 	raw, err := c.Encode()
 	path := filepath.Join(p.f.dir, c.NodeID+".yaml")

@@ -31,6 +31,8 @@ func (n *Node) openRetention() error {
 		if err != nil {
 			return fmt.Errorf("node: backup.second_target: %w", err)
 		}
+		second.UseKeys(n.backupKeys())
+		n.shipper.Second = second
 		n.retention.Stores = append(n.retention.Stores, second)
 	}
 	for _, a := range n.archives {

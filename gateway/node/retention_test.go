@@ -116,8 +116,8 @@ func (r *agingRegion) payToday() string {
 // countCopies counts the nodes and the stores that have an archive.
 func (r *agingRegion) countCopies(name string) string {
 	nodes, _ := filepath.Glob(filepath.Join(r.f.dir, "data", "310000-*", name))
-	first, _ := filepath.Glob(filepath.Join(r.target, "archives", name+".*"))
-	second, _ := filepath.Glob(filepath.Join(r.second, "archives", name+".*"))
+	first, _ := filepath.Glob(filepath.Join(r.target, "encrypted/archives", name+".*"))
+	second, _ := filepath.Glob(filepath.Join(r.second, "encrypted/archives", name+".*"))
 	return fmt.Sprintf("nodes %d, stores %d", len(nodes), min(len(first), 1)+min(len(second), 1))
 }
 
@@ -181,8 +181,8 @@ func TestDeletionOfExpiredData(t *testing.T) {
 	r.age(500, "the next ones are archived", func() bool { return r.countCopies(secondPayments) == "nodes 3, stores 1" })
 	r.age(2, "they are offloaded", func() bool { return r.countCopies(secondPayments) == "nodes 0, stores 2" })
 
-	repairSecond := r.flipByte(r.second, "archives/"+secondPayments+".*")
-	repairTarget := r.flipByte(r.target, "archives/"+secondPayments+".*")
+	repairSecond := r.flipByte(r.second, "encrypted/archives/"+secondPayments+".*")
+	repairTarget := r.flipByte(r.target, "encrypted/archives/"+secondPayments+".*")
 	r.awaitAnswer(kept, "archive_unavailable")
 	repairSecond()
 	r.awaitAnswer(kept, "captured")
@@ -238,8 +238,8 @@ func (r *agingRegion) checkRefundsAfterRestore(archived, refunded, oldGrant stri
 }
 
 func (r *agingRegion) checkDeletion(expired, kept, oldGrant string) {
-	target, err := backup.Open(r.target, "", backup.Deps{})
-	r.must(err)
+	target := r.openTarget(r.target)
+	var err error
 	before, older := r.clock.now(), new(backup.Manifest)
 	until(r.t, "the target has a new snapshot", func() bool {
 		older, err = target.Find(r.t.Context(), "")

@@ -110,7 +110,7 @@ func TestRealS3KeepsContinuousAndManualBackups(t *testing.T) {
 		t.Errorf("a refused restore has made the data folder: %v", err)
 	}
 	var keys []string
-	segments := minio.ListObjectsOptions{Prefix: "sh/log/", Recursive: true}
+	segments := minio.ListObjectsOptions{Prefix: "sh/encrypted/log/", Recursive: true}
 	for o := range store.ListObjectsIter(t.Context(), "backups", segments) {
 		keys = append(keys, o.Key)
 	}

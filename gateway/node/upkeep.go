@@ -102,6 +102,7 @@ func (n *Node) verifyKeyFolder() (string, error) {
 // verifyBackup does what gateway backup verify does.
 func (n *Node) verifyBackup(ctx context.Context) (string, error) {
 	target := *n.backupTarget
+	target.UseKeys(n.backupKeys()) // Like a restore, it must find the backup key in the target.
 	if n.deps.FS == nil {
 		target.Scratch = scratch.Space(n.cfg.DataDir)
 	}

@@ -17,4 +17,11 @@ type ContinuousBackup struct {
 	Index   uint64 `json:"index"`             // a restore would reach this entry; 0 if that is not known yet
 	LagMS   int64  `json:"lag_ms"`            // a restore would lose this much time
 	Problem string `json:"problem,omitempty"` // why the last attempt failed
+
+	Plaintext *Plaintext `json:"plaintext,omitempty"` // nil if the target has none, and until the encryption begins
+}
+
+// Plaintext says that a backup target still has unencrypted backups from before an upgrade.
+type Plaintext struct {
+	Until time.Time `json:"until,omitzero"` // when they expire; zero if an operator must remove them
 }

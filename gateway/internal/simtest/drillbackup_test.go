@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"gongji/consensus/raftlog"
+	"gongji/crypto"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/node"
@@ -29,6 +30,10 @@ func (d *drill) playRestore() error {
 	if err != nil {
 		return err
 	}
+	target.UseKeys(backup.Keys{
+		Region: string(d.subject.code), Suite: emm.New(),
+		WithRing: func(work func(crypto.KeyKeeper) error) error { return work(d.subject.ring) },
+	})
 	order := d.shuffleMachines()
 	backUpUnderLoad := func() error {
 		var families sync.WaitGroup
@@ -63,7 +68,7 @@ func (d *drill) takeBackup(target *backup.Target, m *machine) error {
 		return err
 	}
 	c := m.nodeConfig()
-	c.DataDir = d.dir // for its notes, which are looked for on the real disk
+	c.DataDir = filepath.Join(d.dir, "data") // for its notes, which are looked for on the real disk
 	saved, _, err := target.Take(context.Background(), c, func(to string) error {
 		if _, err := raftlog.Backup(m.disk, m.nodeConfig().DataDir, transitFolder); err != nil {
 			return err

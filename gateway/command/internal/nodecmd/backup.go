@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"time"
@@ -13,11 +14,13 @@ import (
 	"github.com/alecthomas/kong"
 
 	"gongji/consensus/raftlog"
+	"gongji/crypto"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/config"
 	backups "gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/internal/support/scratch"
 	"gongji/gateway/internal/support/threshold"
@@ -44,6 +47,24 @@ func (s BackupStore) OpenTarget(p *cli.Program, address string) (*backups.Target
 		address = kong.ExpandPath(address)
 	}
 	return backups.Open(address, s.S3File, backups.Deps{View: raftlog.ViewBackup, Hash: emm.New().Sum, Now: p.Now})
+}
+
+// chooseBackupKeys opens the node's key ring only when an encrypted backup needs it. c may be the zero value.
+func chooseBackupKeys(p *cli.Program, c config.Config) backups.Keys {
+	if c.Region == "" {
+		return backups.Keys{}
+	}
+	return backups.Keys{Region: c.Region, Suite: emm.New(), WithRing: func(work func(crypto.KeyKeeper) error) error {
+		isOpen := false
+		err := (&Checker{findingPrinter: findingPrinter{p: p}, conf: c}).withKeys(func(ring crypto.KeyKeeper) error {
+			isOpen = true
+			return work(ring)
+		})
+		if !isOpen {
+			return fmt.Errorf("%w: %w", backups.ErrLocked, err)
+		}
+		return err
+	}}
 }
 
 func describeBackup(v cli.Voice, m *backups.Manifest, now time.Time) string {
@@ -81,6 +102,7 @@ func (b *backupTake) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return err
 	}
+	target.UseKeys(chooseBackupKeys(p, c))
 	trusting := *target
 	trusting.Trust, _ = backupChoice{}.readTrust(c) // without it, only the deletion order in the snapshot counts
 	m, fresh, err := trusting.Take(ctx, c, func(dir string) error {
@@ -140,9 +162,9 @@ func (b *backupTake) thinTarget(
 	ctx context.Context, p *cli.Program, target *backups.Target, m *backups.Manifest,
 ) error {
 	if b.KeepAll {
-		return nil
+		return printPlaintext(ctx, p, target, m, nil)
 	}
-	keep := backups.Keep{Last: int(b.KeepLast), Days: int(b.KeepDays), Months: int(b.KeepMonths)}
+	keep := backups.Keep{Last: int(b.KeepLast), Days: int(b.KeepDays), Months: int(b.KeepMonths), Every: time.Hour}
 	removed, err := target.Thin(ctx, m, keep)
 	if err != nil {
 		err = cli.Errorf("failed to remove old backups / 旧备份未清理: %w", err)
@@ -150,7 +172,24 @@ func (b *backupTake) thinTarget(
 	for _, name := range removed {
 		err = errors.Join(err, p.Print("removed %s\n", name))
 	}
-	return err
+	return errors.Join(err, printPlaintext(ctx, p, target, m, &keep))
+}
+
+func printPlaintext(
+	ctx context.Context, p *cli.Program, target *backups.Target, m *backups.Manifest, keep *backups.Keep,
+) error {
+	found, err := target.FindPlaintext(ctx, m, keep)
+	if err != nil || found == nil {
+		return err
+	}
+	return p.Print("%s\n", describePlaintext(p.Out, found))
+}
+
+func describePlaintext(v cli.Voice, found *admin.Plaintext) string {
+	if found.Until.IsZero() {
+		return v.Text("unencrypted backups remain, which this backup does not remove")
+	}
+	return v.Sprintf("unencrypted backups remain until %s", date.Of(found.Until))
 }
 
 // backupSource names a target that is read.
@@ -178,6 +217,7 @@ func (s backupSource) openSource(p *cli.Program, c config.Config) (*backups.Targ
 	}
 	target, err := store.OpenTarget(p, from)
 	if err == nil {
+		target.UseKeys(chooseBackupKeys(p, c))
 		target.Scratch = scratch.Space(c.DataDir)
 		target.View = raftlog.Scratch(target.Scratch.Use).ViewBackup
 	}
@@ -188,12 +228,11 @@ type backupList struct{ backupSource }
 
 // Run prints a line for each backup.
 func (b *backupList) Run(ctx context.Context, p *cli.Program) error {
-	var c config.Config
-	if b.From == nil {
-		var err error
-		if c, err = config.LoadForRestore(b.Config); err != nil {
-			return err
-		}
+	c, err := config.LoadForRestore(b.Config)
+	if err != nil && b.From == nil {
+		return err
+	} else if err != nil { // Only the names of encrypted backups can be listed.
+		c = config.Config{}
 	}
 	target, err := b.openSource(p, c)
 	if err != nil {
@@ -205,7 +244,9 @@ func (b *backupList) Run(ctx context.Context, p *cli.Program) error {
 	}
 	for _, name := range names {
 		m, failed := target.ReadManifest(ctx, name)
-		if failed == nil {
+		if errors.Is(failed, backups.ErrLocked) {
+			failed = p.Print("%s: encrypted, as of %s\n", name, backups.ParseName(name).StateAt.UTC().Format(time.RFC3339))
+		} else if failed == nil {
 			failed = p.Print("%s, %d missing, node %s, generation %d\n", describeBackup(p.Out, m, p.Now()), len(m.Missing),
 				m.Node,
 				m.Generation)
@@ -218,7 +259,15 @@ func (b *backupList) Run(ctx context.Context, p *cli.Program) error {
 func judgeContinuousBackup(v cli.Voice, c *admin.ContinuousBackup) finding.Finding {
 	lag := time.Duration(c.LagMS) * time.Millisecond
 	seen := v.Sprintf("lag %s, entry %d, %s", lag.Round(100*time.Millisecond), c.Index, c.Target)
-	if c.Problem == "" && lag <= threshold.BackupLag {
+	if c.Plaintext != nil {
+		seen += ", " + describePlaintext(v, c.Plaintext)
+	}
+	isCurrent := c.Problem == "" && lag <= threshold.BackupLag
+	if isCurrent && c.Plaintext != nil && c.Plaintext.Until.IsZero() {
+		return finding.Warn("continuous backup, beside unencrypted backups", "持续备份，另有未加密的备份").Show(seen).
+			Fix("Remove them as docs/operations/backup.md describes.", "请按 docs/operations/backup.md 删除这些备份。")
+	}
+	if isCurrent {
 		return finding.Pass("continuous backup", "持续备份").Show(seen)
 	}
 	unfit := finding.Warn

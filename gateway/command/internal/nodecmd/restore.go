@@ -186,6 +186,7 @@ func (r *Restore) compareWithTarget(ctx context.Context, p *cli.Program, c confi
 		m.WarnNotCompared(err)
 		return nil
 	}
+	configured.UseKeys(chooseBackupKeys(p, c))
 	return log.CompareWith(ctx, configured)
 }
 
@@ -195,7 +196,7 @@ func ExplainRestore(err error) error {
 	case errors.Is(err, raftlog.ErrInUse):
 		return cli.Errorf("%w\nStop the node that uses this data_dir / 请先停止使用该 data_dir 的节点", err)
 	case err == nil, errors.Is(err, backups.ErrGap), errors.Is(err, backups.ErrDamaged),
-		errors.Is(err, backups.ErrUntrusted):
+		errors.Is(err, backups.ErrUntrusted), errors.Is(err, backups.ErrLocked):
 		return err
 	}
 	return cli.Errorf("%w\nA restore needs an empty data_dir and enough disk space / 恢复需要空的 data_dir 和足够的空间", err)

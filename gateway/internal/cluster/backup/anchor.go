@@ -229,7 +229,7 @@ func (x *session) hasLostLastSegment(ctx context.Context) bool {
 	if t.Anchor == nil || t.dir == "" || x.written.key == "" {
 		return false
 	}
-	_, err := os.Stat(filepath.Join(t.dir, x.written.key))
+	_, err := os.Stat(filepath.Join(t.dir, t.store.nameStored(x.written.key)))
 	return errors.Is(err, fs.ErrNotExist) && // A snapshot may have replaced it.
 		errors.Is(t.Anchor.checkReach(ctx, sighting{Generation: x.place.Generation, Index: x.written.last}), ErrStale)
 }

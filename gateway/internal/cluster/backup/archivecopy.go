@@ -52,8 +52,8 @@ func (t *Target) KeepArchive(ctx context.Context, h ledger.History, name, digest
 		}
 		return err
 	}
-	if t.FetchArchive(ctx, name, verify) == nil {
-		return nil
+	if t.FetchArchive(ctx, name, verify) == nil { // The copy is of no use if its key is only in this node's memory.
+		return t.keepKeys(ctx, h)
 	}
 	return t.runDetached(ctx, func() error {
 		if err := t.claimHistory(ctx, h); err != nil {
@@ -63,7 +63,11 @@ func (t *Target) KeepArchive(ctx context.Context, h ledger.History, name, digest
 		if err != nil || f.Digest != digest {
 			return fmt.Errorf("%s: %w", source, cmp.Or(err, archive.ErrArchive))
 		}
-		return (&job{Target: t, m: new(Manifest)}).storeFile(ctx, f, openLater(source))
+		j := &job{Target: t, m: new(Manifest)}
+		if err = j.beginStoring(ctx); err != nil {
+			return err
+		}
+		return j.storeFile(ctx, f, openLater(source))
 	})
 }
 
@@ -71,8 +75,8 @@ func (t *Target) KeepArchive(ctx context.Context, h ledger.History, name, digest
 // check of the configuration, it follows links and compares endpoints. The folders must exist.
 func (t *Target) CheckSeparate(o *Target) error {
 	shared := t.dir != "" && o.dir != "" && (IsInside(t.dir, o.dir) || IsInside(o.dir, t.dir))
-	if first, ok := t.store.(*bucket); ok {
-		second, both := o.store.(*bucket)
+	if first, ok := t.raw.(*bucket); ok {
+		second, both := o.raw.(*bucket)
 		shared = both && first.name == second.name &&
 			strings.EqualFold(first.client.Get().EndpointURL().Host, second.client.Get().EndpointURL().Host)
 	}

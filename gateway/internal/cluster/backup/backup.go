@@ -13,7 +13,9 @@
 //	deletions/TIME.json        the signed orders by which archives were deleted (never deleted)
 //	kits/GENERATION-INDEX      the region's configuration and keys, encrypted to its recovery keys
 //	checkpoints/DAY-gN.json    a signed checkpoint of the audit log for each day (never deleted)
+//	encrypted/keys/…           the backup key, wrapped under each data key (never deleted)
 //
+// All but generations, kits and checkpoints is encrypted, and lies below the folder encrypted (see encrypt.go).
 // With this layout a backup is either complete or absent, and several nodes can write to one target without a lock.
 // take.go creates a backup, restore.go verifies and restores one, and thin.go deletes old ones. ship.go,
 // health.go and snapshots.go run inside the node.
@@ -109,6 +111,7 @@ type Manifest struct {
 
 	History    string `json:"history,omitempty"` // empty for a state of the first two releases
 	Generation uint64 `json:"generation,omitempty"`
+	Encrypted  bool   `json:"encrypted,omitempty"` // Each of its files has an encrypted copy.
 
 	// For the next leader, in a shipped snapshot: the sum of the entry at Index, and the ended keys that have signed
 	// neither the snapshot nor the log after it.
@@ -217,10 +220,10 @@ type store interface {
 }
 
 func isOurs(key string) bool {
-	top, _, _ := strings.Cut(key, "/")
-	return namePattern.MatchString(top) || slices.Contains([]string{
+	top, _, _ := strings.Cut(strings.TrimPrefix(key, encryptedPrefix), "/")
+	return namePattern.MatchString(top) || strings.HasPrefix(key, wrappedFolder) || slices.Contains([]string{
 		archivesFolder, snapshotsFolder, tablesFolder, logFolder, generationsFolder, directoriesFolder, deletionsFolder,
-		kitsFolder, checkpointsFolder,
+		kitsFolder, checkpointsFolder, encryptedFolder,
 	}, top)
 }
 
@@ -237,11 +240,15 @@ func (t *Target) putBytes(ctx context.Context, key string, content []byte) error
 
 // listBackupFiles leaves out the log, which has by far the most files.
 func (t *Target) listBackupFiles(ctx context.Context) (map[string]int64, error) {
-	sizes, err := t.store.listFiles(ctx, "", logFolder+"/")
+	return listOutsideLog(ctx, t.store.listFiles)
+}
+
+func listOutsideLog(ctx context.Context, list lister) (map[string]int64, error) {
+	sizes, err := list(ctx, "", logFolder+"/")
 	if err != nil {
 		return nil, err
 	}
-	rest, err := t.store.listFiles(ctx, logFolder+pastSlash, checkPrefix)
+	rest, err := list(ctx, logFolder+pastSlash, checkPrefix)
 	maps.Copy(sizes, rest)
 	return sizes, err
 }
@@ -272,22 +279,24 @@ type Target struct {
 
 	address  string
 	dir      string // empty for S3
-	store    store
+	raw      store  // without the encryption
+	store    *encryptedStore
 	detached chan struct{} // one for each call of callDetached that has not ended
 }
 
 // Open returns the target at a folder, or at s3://bucket/prefix with the settings in s3File. It connects to nothing.
+// Encrypted backups need UseKeys.
 func Open(address, s3File string, d Deps) (*Target, error) {
 	t := &Target{Deps: d, address: address, detached: make(chan struct{}, detachedMax)}
 	if !strings.Contains(address, "://") && s3File == "" {
-		t.dir, t.store = address, folder(address)
-		return t, nil
+		t.dir, t.raw = address, folder(address)
+	} else {
+		var err error
+		if t.raw, err = openBucket(address, s3File, d.Files); err != nil {
+			return nil, err
+		}
 	}
-	b, err := openBucket(address, s3File, d.Files)
-	if err != nil {
-		return nil, err
-	}
-	t.store = b
+	t.UseKeys(Keys{})
 	return t, nil
 }
 
@@ -323,7 +332,7 @@ func backupNames(sizes map[string]int64) []string {
 	return names
 }
 
-// unreadable is a backup whose manifest is corrupted or in cold storage. Its Manifest has only what the name says.
+// unreadable is a backup whose manifest is corrupted, locked or cold. Its Manifest has only what the name says.
 type unreadable struct {
 	*Manifest
 
@@ -331,10 +340,12 @@ type unreadable struct {
 }
 
 // isUnreadable reports whether an error is a lasting fault of one file, and not of the store.
-func isUnreadable(err error) bool { return errors.Is(err, ErrDamaged) || errors.Is(err, ErrCold) }
+func isUnreadable(err error) bool {
+	return errors.Is(err, ErrDamaged) || errors.Is(err, ErrCold) || errors.Is(err, ErrLocked)
+}
 
-// parseName returns as much of a manifest as a name from backupNames says.
-func parseName(name string) *Manifest {
+// ParseName returns as much of a manifest as a name from List says.
+func ParseName(name string) *Manifest {
 	if m := parseShippedName(name); m != nil {
 		m.StateAt = m.At
 		return m
@@ -355,7 +366,7 @@ func (t *Target) readManifests(ctx context.Context, sizes map[string]int64) ([]*
 		case err == nil:
 			all = append(all, m)
 		case isUnreadable(err):
-			unread = append(unread, unreadable{parseName(name), err})
+			unread = append(unread, unreadable{ParseName(name), err})
 		case !errors.Is(err, fs.ErrNotExist): // another node may be thinning
 			return nil, nil, err
 		}
@@ -364,7 +375,7 @@ func (t *Target) readManifests(ctx context.Context, sizes map[string]int64) ([]*
 	return all, unread, nil
 }
 
-// ReadManifest reads the manifest of a backup that List has named. Errors: ErrDamaged, ErrCold, the store's.
+// ReadManifest reads the manifest of a backup that List has named. Errors: ErrDamaged, ErrCold, ErrLocked, the store's.
 func (t *Target) ReadManifest(ctx context.Context, name string) (*Manifest, error) {
 	key := manifestKey(name)
 	var text bytes.Buffer

@@ -50,14 +50,14 @@ func (t *Target) FindDeletion(
 		keys := lists.Keys(sizes)
 		for _, key := range slices.Backward(keys[max(len(keys)-deletionsRead, 0):]) {
 			var text bytes.Buffer
-			if err = t.store.getFile(ctx, key, &text, textfile.SmallMax); ignoreMissing(err) != nil {
-				return nil, err
+			if failed := t.store.getFile(ctx, key, &text, textfile.SmallMax); !isSkippable(failed) {
+				return nil, failed
 			}
 			if o, _ := archive.DecodeDeletion(text.Bytes()); o != nil && o.Ordered.After(after) && isValid(o) {
 				return o, nil
 			}
 		}
-		return nil, ignoreMissing(err)
+		return nil, err
 	})
 }
 
@@ -215,7 +215,7 @@ func (t *Target) listHiddenBackups(
 		}
 		for _, name := range backupNames(versions) {
 			if _, found := visible[manifestKey(name)]; !found {
-				hidden = append(hidden, parseName(name))
+				hidden = append(hidden, ParseName(name))
 			}
 		}
 	}

@@ -57,6 +57,9 @@ func (x *session) watchHealth(ctx context.Context, isTrusted bool) {
 	if x.checkHealth(ctx) && isTrusted {
 		x.inheritSnapshot(ctx)
 	}
+	if x.plaintext.Load() != nil { // An operator may have removed it.
+		x.notePlaintext(ctx)
+	}
 }
 
 // inheritSnapshot records an earlier leader's snapshot. That node may be lost, and no other would know of the backup.
@@ -80,8 +83,10 @@ func (x *session) checkHealth(ctx context.Context) bool {
 	if x.stored.Load() < x.needed.Load() { // the log has a known gap
 		shipped = 0
 	}
-	var err error
-	h.cursor, err = x.Target.checkRestorable(limited, x.place.Generation, shipped, h.cursor)
+	err := x.Target.keepKeys(limited, x.History())
+	if err == nil {
+		h.cursor, err = x.Target.checkRestorable(limited, x.place.Generation, shipped, h.cursor)
+	}
 	h.checkedAt, h.failed = x.Target.Now(), err != nil
 	if errors.Is(err, ErrDamaged) && !h.repaired {
 		h.repaired, x.due = true, h.checkedAt
@@ -130,7 +135,7 @@ func (t *Target) checkRestorable(ctx context.Context, generation, index uint64, 
 func (t *Target) checkListed(m *Manifest, files []File, sizes map[string]int64) error {
 	for _, f := range files {
 		if size, ok := sizes[m.keyOf(f)]; !ok || size != f.Size {
-			return fmt.Errorf("%s/%s: %w", t.address, m.keyOf(f), ErrDamaged)
+			return t.reportDamaged(m, f)
 		}
 	}
 	return nil
@@ -140,7 +145,7 @@ func (t *Target) checkListed(m *Manifest, files []File, sizes map[string]int64) 
 // It lists that state after reading the manifest, because the backup may have been written during the first list.
 func (t *Target) checkNewerManual(ctx context.Context, shipped *Manifest, sizes map[string]int64) error {
 	names := slices.DeleteFunc(backupNames(sizes), shippedPattern.MatchString)
-	if len(names) == 0 || parseName(names[0]).StateAt.Before(shipped.StateAt) {
+	if len(names) == 0 || ParseName(names[0]).StateAt.Before(shipped.StateAt) {
 		return nil
 	}
 	m, err := t.ReadManifest(ctx, names[0])

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"strings"
 
 	"gongji/internal/bilingual"
 )
@@ -26,7 +27,10 @@ func (t *Target) Probe(ctx context.Context, region string, keepAll bool) (bool, 
 			return false, err
 		}
 		if names := backupNames(sizes); len(names) > 0 {
-			if m, unread := t.ReadManifest(ctx, names[0]); unread == nil && m.Region != region {
+			keyless := *t // The name of an encrypted backup's key has its region.
+			keyless.UseKeys(Keys{Region: region})
+			m, unread := keyless.ReadManifest(ctx, names[0])
+			if errors.Is(unread, ErrOtherRegion) || unread == nil && m.Region != region {
 				return false, ErrOtherRegion
 			}
 		}
@@ -41,16 +45,16 @@ func (t *Target) isFolderMissing() bool {
 
 func (t *Target) tryFile(ctx context.Context, keepAll bool) (bool, error) {
 	key := checkPrefix + rand.Text()
-	if err := t.putBytes(ctx, key, []byte(key)); err != nil {
+	if err := t.raw.putFile(ctx, key, strings.NewReader(key), int64(len(key))); err != nil {
 		return false, err
 	}
-	versions, _ := t.store.keepsVersions(ctx, key) // backups work without this answer
+	versions, _ := t.raw.keepsVersions(ctx, key) // backups work without this answer
 	var read bytes.Buffer
-	err := t.store.getFile(ctx, key, &read, int64(len(key))+1)
+	err := t.raw.getFile(ctx, key, &read, int64(len(key))+1)
 	if err == nil && read.String() != key {
 		err = bilingual.Errorf("the store returned other contents than were written", "读回的内容与写入的不符")
 	}
-	if kept := t.store.removeFile(ctx, key); !keepAll {
+	if kept := t.raw.removeFile(ctx, key); !keepAll {
 		err = errors.Join(err, kept)
 	}
 	return versions, err

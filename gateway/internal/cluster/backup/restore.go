@@ -23,8 +23,6 @@ import (
 	"gongji/internal/bilingual"
 )
 
-const temporaryPrefix = "gongji-backup-"
-
 // isBareSnapshot reports whether the target is a snapshot and nothing else, as the first release wrote its backups.
 func (t *Target) isBareSnapshot() bool {
 	if t.dir == "" {
@@ -35,7 +33,7 @@ func (t *Target) isBareSnapshot() bool {
 }
 
 // Find returns the backup of a name, or without one the newest. A bare snapshot has a manifest of version 0, without
-// region and files. Errors: ErrNone, ErrDamaged, ErrCold, the store's.
+// region and files. Errors: ErrNone, ErrDamaged, ErrCold, ErrLocked, the store's.
 func (t *Target) Find(ctx context.Context, name string) (*Manifest, error) {
 	return t.FindBefore(ctx, name, 0)
 }
@@ -190,7 +188,7 @@ func (t *Target) checkArchive(ctx context.Context, m *Manifest, f File) error {
 	if err != nil || wrong == nil && found == f.Identity {
 		return err
 	}
-	return fmt.Errorf("%s/%s: %w", t.address, m.keyOf(f), ErrDamaged)
+	return t.reportDamaged(m, f)
 }
 
 // checkPlace refuses to go over another file: a folder of archives outside data_dir may have outlived its node.
@@ -233,7 +231,7 @@ func (t *Target) useState(ctx context.Context, m *Manifest, use Mover) error {
 		m.State = slices.DeleteFunc(m.State, func(f File) bool { return !leftoverPattern.MatchString(f.Name) })
 		return inspect(t.dir)
 	}
-	if t.dir == "" || m.Version == shippedVersion {
+	if t.dir == "" || m.Version == shippedVersion || m.Encrypted {
 		return t.downloadState(ctx, m, inspect)
 	}
 	if err := t.checkFiles(ctx, m, m.State); err != nil {
@@ -294,7 +292,16 @@ func (t *Target) fetchFile(ctx context.Context, m *Manifest, f File, out io.Writ
 	sum := sha256.New()
 	err := t.store.getFile(ctx, m.keyOf(f), io.MultiWriter(sum, out), f.Size+1)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && hex.EncodeToString(sum.Sum(nil)) != f.SHA256 {
-		return fmt.Errorf("%s/%s: %w", t.address, m.keyOf(f), ErrDamaged)
+		return t.reportDamaged(m, f)
 	}
 	return err
+}
+
+// reportDamaged names a file as the target stores it.
+func (t *Target) reportDamaged(m *Manifest, f File) error {
+	key := m.keyOf(f)
+	if m.Encrypted {
+		key = encryptedPrefix + key
+	}
+	return fmt.Errorf("%s/%s: %w", t.address, key, ErrDamaged)
 }

@@ -57,9 +57,10 @@ type ShipLog interface {
 	ViewSnapshot(ctx context.Context, view func(consensus.Snapshot) error) error
 }
 
-// Shipper ships log and snapshots while its node leads. All exported fields are needed, but Target may be nil.
+// Shipper ships log and snapshots while its node leads. All exported fields are needed, but targets may be nil.
 type Shipper struct {
 	Target   *Target // nil: continuous backup is off
+	Second   *Target // has only offloaded archives
 	Config   config.Config
 	Log      ShipLog
 	Signer   *Signer
@@ -68,10 +69,11 @@ type Shipper struct {
 	Record   func(*Manifest) error // is told each complete snapshot
 	Logger   *slog.Logger
 
-	gaps     prometheus.Counter
-	unfenced atomic.Pointer[error]
-	newest   atomic.Pointer[Manifest] // of the newest snapshot in the target
-	diverged string                   // the key of the marker, in case the target cannot store it
+	gaps      prometheus.Counter
+	unfenced  atomic.Pointer[error]
+	newest    atomic.Pointer[Manifest] // of the newest snapshot in the target
+	plaintext atomic.Pointer[admin.Plaintext]
+	diverged  string // the key of the marker, in case the target cannot store it
 
 	mu       sync.Mutex
 	leads    bool
@@ -127,6 +129,7 @@ func (s *Shipper) Status() *admin.ContinuousBackup {
 	}
 	out := &admin.ContinuousBackup{
 		Target: s.Target.address, Index: s.index, LagMS: max(now.Sub(since).Milliseconds(), 0),
+		Plaintext: s.plaintext.Load(),
 	}
 	if err := cmp.Or(s.troubles[ofLog], s.troubles[ofKeys], s.troubles[ofRestore], s.troubles[ofSnapshots]); err != nil {
 		out.Problem = err.Error()

@@ -214,8 +214,8 @@ func TestNewLeaderKnowsTheLastBackup(t *testing.T) {
 	})
 }
 
-// TestBackupIntoTheDataFolderWarns: also through a symbolic link.
-func TestBackupIntoTheDataFolderWarns(t *testing.T) {
+// TestBackupIntoTheDataFolderIsRefused: also through a symbolic link.
+func TestBackupIntoTheDataFolderIsRefused(t *testing.T) {
 	withSite(t, func(s *site) {
 		n := s.newNode("a", 10, generation(0))
 		c := n.shipper.Config
@@ -224,10 +224,8 @@ func TestBackupIntoTheDataFolderWarns(t *testing.T) {
 			target, err := backup.Open(dir, "", s.Deps)
 			must(s.t, err)
 			s.Target = target
-			m, err := n.take(true)
-			must(s.t, err)
-			if !strings.Contains(strings.Join(m.Warnings, ""), "inside the node's data_dir") {
-				s.t.Errorf("%s: %q", dir, m.Warnings)
+			if _, err = n.take(true); !errors.Is(err, backup.ErrInDataDir) {
+				s.t.Errorf("%s: %v", dir, err)
 			}
 		}
 	})

@@ -102,6 +102,7 @@ func (x *session) hasLostAllBackups(ctx context.Context) bool {
 func (x *session) runSnapshots(ctx context.Context) error {
 	every, pause, looked := x.snapshotEvery(), shipEvery, x.Target.Now()
 	_ = x.watchKeys(ctx, looked)
+	x.notePlaintext(ctx)
 	for ; ctx.Err() == nil; leader.Pause(ctx, shipEvery) {
 		now := x.Target.Now()
 		if now.Sub(looked).Abs() >= lookAtTargetEvery || !now.Before(x.due) { // a new snapshot would hide a loss
@@ -111,6 +112,9 @@ func (x *session) runSnapshots(ctx context.Context) error {
 			}
 			isTrusted := x.watchKeys(ctx, now) == nil // it reports the error itself
 			x.watchHealth(ctx, isTrusted)
+		}
+		if x.Target.store.encrypts() && !x.newest.Load().Encrypted {
+			x.due = now
 		}
 		// More than the interval means a wrong clock. runLog reports a failed claim.
 		left := x.due.Sub(now)
@@ -143,7 +147,26 @@ func (x *session) acceptSnapshot(ctx context.Context, m *Manifest) error {
 	if err := m.checkComplete(); err != nil || !healthy {
 		return err
 	}
+	defer x.notePlaintext(ctx)
 	return errors.Join(x.Record(m), x.thinTarget(ctx, m))
+}
+
+// chooseKeep returns nil if all backups are kept.
+func (s *Shipper) chooseKeep() *Keep {
+	c := s.Config.Backup
+	if c.KeepAll {
+		return nil
+	}
+	return &Keep{Last: c.KeepLast, Days: c.KeepDays, Months: c.KeepMonths, Every: s.snapshotEvery()}
+}
+
+// notePlaintext tells the status until when plaintext remains. The other checks report a target that cannot be read.
+func (x *session) notePlaintext(ctx context.Context) {
+	kind := x.place
+	kind.Version = shippedVersion
+	if found, err := x.Target.FindPlaintext(ctx, &kind, x.chooseKeep()); err == nil {
+		x.plaintext.Store(found)
+	}
 }
 
 // shipSnapshot takes a snapshot, and stores those of its files and archives that the target lacks.
@@ -185,6 +208,9 @@ func (x *session) shipSnapshot(ctx context.Context) (*Manifest, error) {
 
 func (j *job) storeSnapshot(ctx context.Context, files []consensus.SnapshotFile, s *Signer) error {
 	state, signature, err := s.signFiles(ctx, files)
+	if err == nil {
+		err = j.beginStoring(ctx)
+	}
 	if err != nil {
 		return err
 	}
@@ -221,8 +247,8 @@ func (j *job) storeSnapshot(ctx context.Context, files []consensus.SnapshotFile,
 
 // thinTarget removes old shipped snapshots, and then the files and segments that the remaining ones do not need.
 func (x *session) thinTarget(ctx context.Context, good *Manifest) error {
-	c, t := x.Config.Backup, x.Target
-	if c.KeepAll {
+	keep, t := x.chooseKeep(), x.Target
+	if keep == nil {
 		return nil
 	}
 	// The list comes before the proof of leadership, so it has no file that a later leader is uploading.
@@ -231,7 +257,7 @@ func (x *session) thinTarget(ctx context.Context, good *Manifest) error {
 		err = x.proveLeadership(ctx)
 	}
 	if err == nil {
-		_, err = t.Thin(ctx, good, Keep{Last: c.KeepLast, Days: c.KeepDays, Months: c.KeepMonths})
+		_, err = t.Thin(ctx, good, *keep)
 	}
 	if err != nil {
 		return err
@@ -244,7 +270,7 @@ func (x *session) thinTarget(ctx context.Context, good *Manifest) error {
 	if err != nil {
 		return err
 	}
-	oldest := findOldestWithLog(good, kept, unread, backupNames(sizes), c.KeepLast)
+	oldest := findOldestWithLog(good, kept, unread, backupNames(sizes), keep.Last)
 	for _, m := range kept {
 		for _, f := range m.State {
 			delete(unused, m.keyOf(f))
@@ -256,7 +282,10 @@ func (x *session) thinTarget(ctx context.Context, good *Manifest) error {
 	if len(unread) > 0 { // any table may belong to such a snapshot
 		return errors.Join(fmt.Errorf("%w: %w", errTablesKept, unread[0].cause), t.removeUnused(ctx, nil, oldest))
 	}
-	return t.removeUnused(ctx, slices.Collect(maps.Keys(unused)), oldest)
+	if err = t.removeUnused(ctx, slices.Collect(maps.Keys(unused)), oldest); err != nil {
+		return err
+	}
+	return t.RemovePlaintext(ctx, good.history)
 }
 
 // findOldestWithLog returns the oldest snapshot that keeps its log. One that cannot be read keeps its log as long as a

@@ -268,12 +268,18 @@ func (t *Target) readDirectories(ctx context.Context, inSnapshot []byte) ([]*fed
 	keys := lists.Keys(sizes)
 	for _, key := range keys[max(len(keys)-directoriesKept, 0):] {
 		var text bytes.Buffer
-		if err = t.store.getFile(ctx, key, &text, federation.DirectoryMax); ignoreMissing(err) != nil {
+		if err = t.store.getFile(ctx, key, &text, federation.DirectoryMax); !isSkippable(err) {
 			return nil, err
 		}
 		all = append(all, text.Bytes())
 	}
 	return federation.ReadDirectories(t.Trust.Checker, t.Trust.Roots, all), nil
+}
+
+// isSkippable reports whether a reader continues after it has tried a directory or a deletion order. Their signatures
+// reject a corrupted one, and the keys of a backup need not open those of another time.
+func isSkippable(err error) bool {
+	return ignoreMissing(err) == nil || errors.Is(err, ErrDamaged) || errors.Is(err, ErrLocked)
 }
 
 // storeDirectory puts a directory into the target, for segments that are signed with a key newer than their snapshot.

@@ -17,23 +17,29 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/scratch"
 	"gongji/internal/bilingual"
 )
 
-// inDataDir is only a warning, because earlier releases accepted such a folder.
-const inDataDir = "the folder is inside the node's data_dir, and would be lost with it: specify a folder elsewhere " +
-	"/ 该目录位于节点的 data_dir 内，会随之一同丢失：请指定其他位置的目录"
+// ErrInDataDir refuses a folder that would be lost together with the node.
+var ErrInDataDir = bilingual.Errorf(
+	"the folder is inside the node's data_dir, and would be lost with it: specify a folder elsewhere",
+	"该目录位于节点的 data_dir 内，会随之一同丢失：请指定其他位置的目录")
 
 // Mover copies a snapshot from a node into a new folder, or from a folder into an empty node.
 type Mover func(dir string) error
+
+// ownSnapshots is where data_dir has the snapshots. Their size decides where the temporary copy is made.
+const ownSnapshots = "state/checkpoints"
 
 // job is a backup that is being made.
 type job struct {
@@ -64,27 +70,27 @@ func (t *Target) Take(ctx context.Context, c config.Config, copyState Mover) (*M
 		return nil, 0, bilingual.Errorf("%s is itself a snapshot: specify another folder",
 			"该目录本身是一份快照：请指定其他目录", t.dir)
 	}
+	if t.dir != "" && IsInside(t.dir, c.DataDir) {
+		return nil, 0, fmt.Errorf("%s: %w", t.dir, ErrInDataDir)
+	}
 	m := &Manifest{Version: manifestVersion, Region: c.Region, Node: c.NodeID, At: t.Now().UTC()}
 	j := &job{Target: t, node: c, m: m}
 	if err := j.readTarget(ctx); err != nil {
 		return nil, 0, err
 	}
-	work, err := j.makeWorkFolder()
+	// The copy is plaintext, so it must not be made in the target.
+	err := scratch.Space(c.DataDir).UseForCopy(filepath.Join(c.DataDir, ownSnapshots), func(work string) error {
+		if failed := j.collectFiles(ctx, work, copyState); failed != nil {
+			return failed
+		}
+		return j.storeFiles(ctx, work)
+	})
 	if err != nil {
-		return nil, 0, explainDisk(work, err)
-	}
-	if err = j.collectFiles(ctx, work, copyState); err == nil {
-		err = j.storeFiles(ctx, work)
-	}
-	if err = errors.Join(err, os.RemoveAll(work)); err != nil {
 		return nil, 0, err
 	}
 	j.applyOwnDeletion(ctx)
 	if _, err = t.sampleFiles(ctx, m.keysOf(m.Archives), ""); err != nil { // the older ones were not read back
-		m.warn(fmt.Sprintf("%v: %v", errNotRestorable, err))
-	}
-	if t.dir != "" && IsInside(t.dir, c.DataDir) {
-		m.warn(inDataDir)
+		return nil, 0, fmt.Errorf("%w: %w", errNotRestorable, err)
 	}
 	return m, len(j.fresh), m.checkComplete()
 }
@@ -139,9 +145,9 @@ func (j *job) readTarget(ctx context.Context) error {
 	return nil
 }
 
-// checkOwnerKnown rejects a target in which only manifests in cold storage can tell whose backups it has.
+// checkOwnerKnown rejects a target in which only cold or locked manifests can tell whose backups it has.
 func (j *job) checkOwnerKnown(ctx context.Context, unread []unreadable) error {
-	i := slices.IndexFunc(unread, func(u unreadable) bool { return errors.Is(u.cause, ErrCold) })
+	i := slices.IndexFunc(unread, func(u unreadable) bool { return !errors.Is(u.cause, ErrDamaged) })
 	if i < 0 {
 		return nil
 	}
@@ -156,16 +162,6 @@ func (j *job) isStored(f File) bool {
 	return ok && size == f.Size
 }
 
-// makeWorkFolder makes the folder for the copy of the state: inside a target that is a folder, so that it is copied
-// only once, and under a name that Thin knows after a crash.
-func (j *job) makeWorkFolder() (string, error) {
-	if j.dir == "" {
-		return os.MkdirTemp("", temporaryPrefix)
-	}
-	work := filepath.Join(j.dir, newName(time.Time{}, j.m.At))
-	return work, makeFolder(work)
-}
-
 // collectFiles copies the state into the folder work, and fills the manifest.
 func (j *job) collectFiles(ctx context.Context, work string, copyState Mover) error {
 	proof := readNote[freshness](j.node.DataDir, snapshotNote) // first: the copy is then at least as new
@@ -173,7 +169,9 @@ func (j *job) collectFiles(ctx context.Context, work string, copyState Mover) er
 	if err := copyState(state); err != nil {
 		return err
 	}
-	err := j.viewState(state, func(s consensus.Snapshot) error { return j.collectArchives(ctx, s) })
+	err := j.viewState(state, func(s consensus.Snapshot) error {
+		return errors.Join(j.followState(s), j.collectArchives(ctx, s))
+	})
 	if err == nil {
 		err = j.claimFor(ctx)
 	}
@@ -189,6 +187,22 @@ func (j *job) collectFiles(ctx context.Context, work string, copyState Mover) er
 	j.m.Name = newName(j.m.StateAt, j.m.At)
 	j.m.State, err = describeState(state)
 	return err
+}
+
+// followState lets a snapshot decide whether it is encrypted, and under which keys. A command sees no other state.
+func (j *job) followState(s consensus.Snapshot) error {
+	v := ledger.View{View: access.View{State: s.State}}
+	format, errFormat := v.Format()
+	keys, errKeys := v.Keys()
+	gone, errGone := v.Destructions()
+	j.store.copied.Store(&ledger.InForce{Format: format, Keys: keys, Destructions: gone})
+	return errors.Join(errFormat, errKeys, errGone)
+}
+
+// beginStoring is called after the claim of the target.
+func (j *job) beginStoring(ctx context.Context) error {
+	j.m.Encrypted = j.store.encrypts()
+	return j.store.keepKeys(ctx)
 }
 
 // describeState reads the files of the snapshot in a folder.
@@ -281,22 +295,28 @@ func describeFile(name, source string, h federation.Hash) (File, error) {
 }
 
 func (j *job) storeFiles(ctx context.Context, work string) error {
+	if err := j.beginStoring(ctx); err != nil {
+		return err
+	}
 	if err := j.storeArchives(ctx); err != nil {
 		return err
 	}
-	if err := j.storeState(ctx, work); err != nil {
-		return err
+	for _, f := range j.m.State {
+		if err := j.storeFile(ctx, f, openLater(filepath.Join(work, f.Name))); err != nil {
+			return err
+		}
 	}
 	return j.storeManifest(ctx)
 }
 
+// storeArchives also encrypts the files that the target has only in plaintext.
 func (j *job) storeArchives(ctx context.Context) error {
 	for _, f := range j.fresh {
 		if err := errors.Join(j.storeFile(ctx, f, openLater(archivePath(j.node, f.Name))), j.yield(ctx)); err != nil {
 			return err
 		}
 	}
-	return nil
+	return j.encryptShared(ctx)
 }
 
 func openLater(name string) func() (io.ReadCloser, error) {
@@ -314,18 +334,6 @@ func (j *job) storeManifest(ctx context.Context) error {
 		_, err = j.ReadManifest(ctx, j.m.Name)
 	}
 	return err
-}
-
-func (j *job) storeState(ctx context.Context, work string) error {
-	if j.dir != "" {
-		return errors.Join(os.Rename(work, filepath.Join(j.dir, j.m.Name)), syncFolder(j.dir))
-	}
-	for _, f := range j.m.State {
-		if err := j.storeFile(ctx, f, openLater(filepath.Join(work, f.Name))); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // storeFile stores a file, unless a backup that broke off has done so, and reads it back.

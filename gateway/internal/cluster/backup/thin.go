@@ -15,7 +15,32 @@ import (
 
 // Keep says which backups stay: the Last newest, and the newest of each of the last Days days and Months months (UTC)
 // that have one. Only those count, so that a pause in the backups costs none.
-type Keep struct{ Last, Days, Months int }
+type Keep struct {
+	Last, Days, Months int
+	Every              time.Duration // between two backups, only for FindPlaintext
+}
+
+// findExpiry returns when a backup no longer stays for its day or its month, given the time of the next newer one.
+func (k Keep) findExpiry(at, newer time.Time) time.Time {
+	year, month, day := at.Date()
+	expiry := time.Date(year, month, day+k.Days, 0, 0, 0, 0, time.UTC)
+	monthly := time.Date(year, month+time.Month(k.Months), 1, 0, 0, 0, 0, time.UTC)
+	switch {
+	case at.Format(time.DateOnly) == newer.Format(time.DateOnly):
+		return time.Time{}
+	case at.Format("2006-01") != newer.Format("2006-01") && monthly.After(expiry):
+		return monthly
+	}
+	return expiry
+}
+
+func (m *Manifest) isForeignTo(good *Manifest) bool {
+	return m.Region != good.Region || m.Version != good.Version || m.History != "" && m.History != good.History
+}
+
+func (m *Manifest) isUnchecked(all []span) bool {
+	return slices.ContainsFunc(all, func(u span) bool { return u.hasSnapshot(m) })
+}
 
 // sieve is shown the whole backups, the newest first.
 type sieve struct {
@@ -59,9 +84,8 @@ func (t *Target) Thin(ctx context.Context, good *Manifest, keep Keep) ([]string,
 	var removed []string
 	s := sieve{left: keep}
 	for _, m := range all {
-		foreign := m.Region != good.Region || m.Version != good.Version || m.History != "" && m.History != good.History
-		kept := slices.ContainsFunc(unchecked, func(u span) bool { return u.hasSnapshot(m) })
-		if foreign || len(m.Missing) == 0 && s.keepBackup(m.StateAt) || compareBackups(m, good) >= 0 || kept {
+		if m.isForeignTo(good) || len(m.Missing) == 0 && s.keepBackup(m.StateAt) || compareBackups(m, good) >= 0 ||
+			m.isUnchecked(unchecked) {
 			continue
 		}
 		if err = t.removeBackup(ctx, m, good); err != nil {
@@ -69,7 +93,10 @@ func (t *Target) Thin(ctx context.Context, good *Manifest, keep Keep) ([]string,
 		}
 		removed = append(removed, m.Name)
 	}
-	return removed, t.removeLeftovers(ctx, sizes)
+	if err = t.removeLeftovers(ctx, sizes); err != nil || good.Version == shippedVersion {
+		return removed, err // The leader first removes the tables that it no longer needs.
+	}
+	return removed, t.RemovePlaintext(ctx, good.history)
 }
 
 // removeBackup first reads the archives that good has and old has not, since Take trusts those that it finds in the
@@ -96,7 +123,8 @@ const leftoverAge = 7 * 24 * time.Hour
 
 // leftoverPattern matches the files of a snapshot, for backups that have no manifest to name them.
 var leftoverPattern = regexp.MustCompile(
-	`^state(\.tmp)?/((meta|signature)\.json|state\.tar|db/(\d+\.(sst|log)|(MANIFEST|OPTIONS)-\d+|marker\.[\w.-]+))$`)
+	`^state(\.tmp)?/((meta|signature)\.json|state\.tar|db/(\d+\.(sst|log)|(MANIFEST|OPTIONS)-\d+|marker\.[\w.-]+))` +
+		`(\.\d+\.part)?$`)
 
 func (t *Target) removeLeftovers(ctx context.Context, sizes map[string]int64) error {
 	for key := range sizes {

@@ -155,6 +155,11 @@ func (k *Keeper) watchStores(ctx context.Context) error {
 		for _, store := range k.Stores {
 			err = errors.Join(err, k.cleanStore(ctx, store, d))
 		}
+		if len(k.Stores) > 1 && !k.Config.Backup.KeepAll { // The continuous backup does this in the first store.
+			limited, cancel := context.WithTimeout(ctx, storeWithin)
+			defer cancel()
+			err = errors.Join(err, k.Stores[1].RemovePlaintext(limited, k.Ledger.InForce().History))
+		}
 		if wait = 0; err == nil {
 			wait, checked = storesLooks, progress
 		}

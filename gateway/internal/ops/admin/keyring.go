@@ -4,10 +4,12 @@ package admin
 // officers agree.
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"net/http"
 	"slices"
+	"time"
 
 	"gongji/crypto"
 	"gongji/gateway/client"
@@ -19,7 +21,10 @@ import (
 	"gongji/internal/bilingual"
 )
 
-const keyOrderMax = 1 << 10 // bytes of a body
+const (
+	keyOrderMax     = 1 << 10 // bytes of a body
+	backupKeyWithin = 5 * time.Second
+)
 
 // listKeys lists the keys that this node works with.
 func (s *Server) listKeys(http.ResponseWriter, *http.Request) (any, error) {
@@ -48,6 +53,21 @@ func (s *Server) listNodeKeys(_ http.ResponseWriter, q *http.Request) (any, erro
 
 // neededCurrent: the key is the newest of its use at this node. All other reasons come from the region's state.
 const neededCurrent = "current"
+
+// neededBackup: a backup target may need the data key to open its backup key.
+const neededBackup = "backup"
+
+// isBackupKeyKept wraps the backup keys under the active data key, and reports whether that has succeeded.
+func (s *Server) isBackupKeyKept(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, backupKeyWithin)
+	defer cancel()
+	err := s.Shipper.KeepKeys(ctx)
+	if err != nil {
+		s.Logger.WarnContext(ctx, "failed to store the backup key; a data key cannot be destroyed",
+			slog.String("error", err.Error()))
+	}
+	return err == nil
+}
 
 // keyNeededFor returns why a key cannot be destroyed; empty if it can.
 func (s *Server) keyNeededFor(use crypto.Use, id string) string {
@@ -104,7 +124,11 @@ func (s *Server) destroyKey(w http.ResponseWriter, q *http.Request) (*change, er
 		return nil, refuseWith(code.Timeout, "The region's keys are unavailable. Check the key module or the key folder.",
 			"本统筹区的密钥暂不可用，请检查密钥模块或密钥目录。")
 	default:
-		if why := s.keyNeededFor(use, id); why != "" {
+		why := s.keyNeededFor(use, id)
+		if why == "" && use == crypto.UseData && !s.isBackupKeyKept(q.Context()) {
+			why = neededBackup
+		}
+		if why != "" {
 			s.Audit(q.Context(), "key_destroy_refused", slog.String("key", id), slog.String("reason", why))
 			return nil, refusalError{keyNeededProblem(why)}
 		}
@@ -128,6 +152,10 @@ var neededTexts = map[string]bilingual.Text{
 	neededCurrent: {
 		EN: "this is the newest key for its purpose on this node. Generate a new key first.",
 		ZH: "它是本节点该用途最新的密钥，请先生成新密钥。",
+	},
+	neededBackup: {
+		EN: "a backup target may still need this key. Make the targets available, as gateway status says, and try again.",
+		ZH: "备份位置可能仍需要该密钥。请按 gateway status 的提示使各备份位置可用，然后重试。",
 	},
 	ledger.NeededInForce:  {EN: "the key is active. Rotate it first.", ZH: "该密钥正在生效，请先完成轮换。"},
 	ledger.NeededRotation: {EN: "the key is being rotated. Wait until the rotation finishes.", ZH: "该密钥正在轮换，请等待轮换结束。"},

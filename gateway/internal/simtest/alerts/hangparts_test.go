@@ -306,7 +306,7 @@ func hangBackup(n *hungNode) {
 	}
 	n.onLead = func() {
 		n.await("the backup has begun", func() bool {
-			_, err := os.Stat(filepath.Join(dir, "backup", "log"))
+			_, err := os.Stat(filepath.Join(dir, "backup", "encrypted", "log"))
 			return err == nil
 		})
 		n.stop()
@@ -330,7 +330,7 @@ func hangMount(n *hungNode) {
 	n.cfg.Backup.Target = filepath.Join(mount, "backup")
 	n.onLead = func() {
 		n.await("the backup has begun", func() bool {
-			_, err := os.Stat(filepath.Join(shared, "backup", "log"))
+			_, err := os.Stat(filepath.Join(shared, "backup", "encrypted", "log"))
 			return err == nil
 		})
 	}

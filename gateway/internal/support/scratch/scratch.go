@@ -53,6 +53,9 @@ func (s Space) UseForCopy(of string, use func(dir string) error) error {
 		if failed == nil {
 			size += info.Size()
 		}
+		if errors.Is(failed, fs.ErrNotExist) { // A running node removes files.
+			return nil
+		}
 		return failed
 	})
 	if err != nil {

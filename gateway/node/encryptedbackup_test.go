@@ -1,0 +1,213 @@
+//go:build integration && !race
+
+package node_test
+
+// This file searches a region's backups for its data, and restores them after a data key was destroyed.
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/minio/minio-go/v7"
+
+	"gongji/consensus"
+	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/cluster/backup"
+	"gongji/internal/leaktest"
+)
+
+// readFiles returns the files below a folder by their names.
+func readFiles(dir string) map[string][]byte {
+	files := map[string][]byte{}
+	must(0, fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
+		if err == nil && !e.IsDir() {
+			files[name], err = os.ReadFile(filepath.Join(dir, name))
+		}
+		return err
+	}))
+	return files
+}
+
+// TestBackupInAFolderTellsNothing (R-28, R-48).
+func TestBackupInAFolderTellsNothing(t *testing.T) {
+	t.Parallel()
+	r := newShippingRegion(t, 1, (*backupDrill).useFolder)
+	r.checkEncryption(func() map[string][]byte { return readFiles(r.dir) })
+}
+
+// TestBackupInRealS3TellsNothing (R-28, R-48).
+func TestBackupInRealS3TellsNothing(t *testing.T) {
+	t.Parallel()
+	store, address := startSeaweed(t)
+	r := newShippingRegion(t, 1, func(d *backupDrill) {
+		d.target, d.flags = "s3://backups/sh", []string{"--s3-file", writeS3File(t, address, "synthetic")}
+	})
+	r.checkEncryption(func() map[string][]byte {
+		files := map[string][]byte{}
+		for o := range store.ListObjectsIter(t.Context(), "backups", minio.ListObjectsOptions{Recursive: true}) {
+			object := must(store.GetObject(t.Context(), "backups", o.Key, minio.GetObjectOptions{}))
+			files[strings.TrimPrefix(o.Key, "sh/")] = must(io.ReadAll(object))
+			r.must(object.Close())
+		}
+		return files
+	})
+}
+
+func (r *shippingRegion) checkEncryption(readTarget func() map[string][]byte) {
+	bill := r.family.newBill("visit-of-the-child")
+	bill.Amount, bill.Confirm = "123.45", client.ConfirmAuto
+	r.paid = append(r.paid, must(dial(r.t, r.nodes...).CreatePayment(r.t.Context(), bill)).PaymentID)
+	r.dropArchives()
+	r.take(nil, "--now")
+	older := r.copyKeys("older")
+	old := r.rotateDataKey()
+	r.destroyDataKey(old)
+	r.pay(r.nodes)
+	r.take(nil, "--now", "--keep-all")
+	awaitShipped(r.t, r.nodes)
+	pieces := r.readPieces()
+	r.stop()
+
+	texts := []string{bill.Institution.Code, bill.Purpose, bill.VisitID, bill.Amount, bill.Bill.Total, r.paid[0]}
+	for _, who := range []client.Person{r.family.payer, r.family.child} {
+		texts = append(texts, who.Name, who.IDNumber, who.IDNumber[:6]+"********"+who.IDNumber[14:])
+	}
+	found := searchFiles(readFiles(r.cfg.DataDir), texts, pieces)
+	if !slices.Contains(found, "state") || !slices.Contains(found, bill.Institution.Code) {
+		r.t.Errorf("the search finds only %q on the node's own disk", found)
+	}
+	files := readTarget()
+	for name := range files {
+		if strings.HasPrefix(name, "generations/") { // It has the history's ID, which the state has too.
+			delete(files, name)
+		} else if !strings.HasPrefix(name, "encrypted/") {
+			r.t.Errorf("%s is plaintext", name)
+		}
+	}
+	if found = searchFiles(files, texts, pieces); len(found) > 0 || len(files) < 10 {
+		r.t.Errorf("the target's %d files have %q", len(files), found)
+	}
+
+	r.run(backup.ErrLocked, "backup", "verify", "--from", r.target)
+	said := r.run(nil, "backup", "list", "--from", r.target)
+	listed := regexp.MustCompile(`(?m)^(\S+): encrypted`).FindAllStringSubmatch(said, -1)
+	if len(listed) < 3 {
+		r.t.Fatalf("the list has %q", listed)
+	}
+	r.cfg.Keys = r.copyKeys("newer") // It lacks the destroyed key, which the state no longer needs at the end of the log.
+	for _, name := range listed {
+		r.loseAll()
+		r.restoreNode(r.testNode, nil, "--name", name[1])
+	}
+	r.loseAll()
+	r.cfg.Keys = older
+	r.restoreNode(r.testNode, nil, "--index", r.readFirstIndex())
+	r.loseAll()
+	r.cfg.Keys = r.copyKeys("newer")
+	r.checkRestore()
+}
+
+// readFirstIndex returns the entry of the oldest backup.
+func (r *shippingRegion) readFirstIndex() string {
+	all := regexp.MustCompile(`up to entry (\d+)`).FindAllStringSubmatch(
+		r.run(nil, "backup", "list", "--config", r.saveConfig()), -1)
+	return all[len(all)-1][1]
+}
+
+// piece is a part of a record that is too long to occur by chance.
+type piece [12]byte
+
+// readPieces returns all pieces of the state's records, which have the amounts and the digests of identities.
+func (r *shippingRegion) readPieces() map[piece]bool {
+	pieces := map[piece]bool{}
+	r.must(r.node.Log().ReadStale(func(state consensus.Reader) error {
+		state.Scan(nil, nil, func(key, value []byte) bool {
+			for record := slices.Concat(key, value); len(record) >= len(piece{}); record = record[1:] {
+				pieces[piece(record)] = true
+			}
+			return true
+		})
+		return nil
+	}))
+	return pieces
+}
+
+// searchFiles returns the texts that some files or their names have, and "state" if the files have one of the pieces.
+func searchFiles(files map[string][]byte, texts []string, pieces map[piece]bool) []string {
+	var found []string
+	for name, content := range files {
+		for _, data := range append(leaktest.Unpack(content), content) {
+			for _, text := range texts {
+				if bytes.Contains(data, []byte(text)) || strings.Contains(name, text) {
+					found = append(found, text)
+				}
+			}
+			for ; len(data) >= len(piece{}) && !slices.Contains(found, "state"); data = data[1:] {
+				if pieces[piece(data)] {
+					found = append(found, "state")
+				}
+			}
+		}
+	}
+	return found
+}
+
+// rotateDataKey returns the former key.
+func (d *backupDrill) rotateDataKey() string {
+	var keys admin.KeysAtRest
+	until(d.t, "the rotation starts", func() bool {
+		return d.postAdmin("/admin/v1/keys/rotate", `{"use":"data","operator":"li"}`) == http.StatusOK
+	})
+	until(d.t, "the rotation has ended", func() bool {
+		_, body := d.askAdmin(http.MethodGet, "/admin/v1/keys/rotation")
+		return json.Unmarshal(body, &keys) == nil && keys.Rotation != nil && keys.Rotation.Stage == "done"
+	})
+	until(d.t, "the old key is purged", func() bool {
+		return bytes.Contains(d.f.log.bytes(), []byte(`"rotation_forgotten"`))
+	})
+	return keys.Rotation.Old
+}
+
+func (d *backupDrill) orderDestruction(id string) int {
+	return d.postAdmin("/admin/v1/keyring/"+id+"/destroy", `{"id":"`+id+`","reason":"rotated"}`)
+}
+
+// TestDataKeyIsNotDestroyedWhileABackupNeedsIt (R-28, R-48): the second target's mount is gone.
+func TestDataKeyIsNotDestroyedWhileABackupNeedsIt(t *testing.T) {
+	t.Parallel()
+	second := t.TempDir()
+	r := newShippingRegion(t, 1, func(d *backupDrill) {
+		d.useFolder()
+		d.cfg.Backup.SecondTarget = second
+	})
+	old := r.rotateDataKey()
+	r.must(os.RemoveAll(second), os.WriteFile(second, nil, 0o600))
+	if status := r.orderDestruction(old); status != http.StatusConflict {
+		t.Fatalf("the order has the status %d", status)
+	}
+	r.must(os.Remove(second), os.Mkdir(second, 0o700))
+	r.destroyDataKey(old)
+	for _, dir := range []string{r.dir, second} {
+		active := must(r.f.keys.Regions[shanghai].Ring.Current("data"))
+		if len(must(filepath.Glob(dir+"/encrypted/keys/*"+active))) != 1 {
+			t.Errorf("the active key does not open %s", dir)
+		}
+	}
+}
+
+func (d *backupDrill) destroyDataKey(id string) {
+	until(d.t, "the destruction is ordered", func() bool { return d.orderDestruction(id) < http.StatusBadRequest })
+	until(d.t, "the key is destroyed", func() bool {
+		return !slices.Contains(must(d.f.keys.Regions[shanghai].Ring.IDs("data")), id)
+	})
+}
