@@ -24,6 +24,7 @@ import (
 	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/internal/support/scratch"
 	"gongji/gateway/internal/support/threshold"
+	"gongji/internal/bilingual"
 )
 
 // BackupCommands has the commands about backups.
@@ -60,8 +61,8 @@ func chooseBackupKeys(p *cli.Program, c config.Config) backups.Keys {
 			isOpen = true
 			return work(ring)
 		})
-		if !isOpen {
-			return fmt.Errorf("%w: %w", backups.ErrLocked, err)
+		if !isOpen { // The cause may be a missing file, but none of the backup.
+			return fmt.Errorf("%w: %s", backups.ErrLocked, bilingual.Describe(err).EN)
 		}
 		return err
 	}}

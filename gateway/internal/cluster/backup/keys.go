@@ -133,6 +133,9 @@ func (e *encryptedStore) findKey(ctx context.Context, id keyID) ([]byte, error) 
 		return nil, ErrLocked
 	}
 	err = e.WithRing(func(ring crypto.KeyKeeper) error { return e.openKey(ctx, ring, id, all[id]) })
+	if errors.Is(err, fs.ErrNotExist) { // A caller must not conclude that a file of the backup is missing.
+		return nil, fmt.Errorf("%w: %s", ErrLocked, err.Error())
+	}
 	return e.copyOpened()[id], err
 }
 
@@ -146,7 +149,7 @@ func (e *encryptedStore) openKey(ctx context.Context, ring crypto.KeyRing, id ke
 			return nil
 		case errors.Is(err, crypto.ErrNoKey), errors.Is(err, crypto.ErrDestroyed):
 			failed = ErrLocked
-		case !errors.Is(err, crypto.ErrOpen) && !errors.Is(err, fs.ErrNotExist):
+		case errors.Is(err, crypto.ErrAway), !errors.Is(err, crypto.ErrOpen) && !errors.Is(err, fs.ErrNotExist):
 			return err
 		}
 	}
