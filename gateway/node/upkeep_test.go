@@ -25,6 +25,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command"
 	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/cluster/kit"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/formats/papers"
@@ -353,7 +354,7 @@ func (r *upkeptRegion) keepKit() {
 func (r *upkeptRegion) rotateOnSchedule() {
 	before, _ := r.readState()
 	until(r.t, "there is a backup to verify", func() bool {
-		return len(must(filepath.Glob(filepath.Join(r.target, "snapshots", "*.json")))) > 0
+		return len(must(filepath.Glob(filepath.Join(r.target, "encrypted/snapshots/*.json")))) > 0
 	})
 	r.advance(32)
 	keys, u := r.readState()
@@ -420,7 +421,7 @@ func (r *upkeptRegion) destroyOldKey() {
 }
 
 func (r *upkeptRegion) failVerification() {
-	manifest := filepath.Join(r.target, "snapshots", "g9999999999999999-i0000000000000001-00000000001AAAA.json")
+	manifest := filepath.Join(r.target, "encrypted/snapshots/g9999999999999999-i0000000000000001-00000000001AAAA.json")
 	r.f.require(os.WriteFile(manifest, []byte("corrupted"), 0o600))
 	r.advance(8)
 	r.awaitFinding(true, "the backup failed its verification", r.nodes[0])
@@ -564,7 +565,7 @@ func (r *upkeptRegion) removeNode() {
 }
 
 // TestRestoreNamesMissingKeys (R-33): a key backup from before a rotation does not pass, even if only the log after the
-// snapshot has the rotation. A folder without keys is only a warning.
+// snapshot has the rotation. Without any keys, the backup stays locked.
 func TestRestoreNamesMissingKeys(t *testing.T) {
 	t.Parallel()
 	f := newTestbed(t, shanghai)
@@ -577,8 +578,9 @@ func TestRestoreNamesMissingKeys(t *testing.T) {
 	awaitShipped(t, []*testNode{p})
 	d := &backupDrill{testNode: p, t: t}
 	verify := []string{"backup", "verify", "--config", d.saveConfig()}
-	d.wantText(d.run(nil, verify...), "keys were not compared")
-	f.require(os.Rename(old.Dir, filepath.Join(f.dir, "keys")), os.Rename(old.KEKFile, filepath.Join(f.dir, "kek")))
+	f.require(os.Rename(old.KEKFile, old.KEKFile+".away"))
+	d.run(backup.ErrLocked, verify...)
+	f.require(os.Rename(old.KEKFile+".away", old.KEKFile))
 	if out := d.run(nil, verify...); strings.Contains(out, "warning") {
 		t.Error(out)
 	}

@@ -251,5 +251,5 @@ func (c *country) beginAgain() {
 	out, _ := n.try("gateway status --lang en")
 	n.run("setpriv --reuid 990 --regid 990 --clear-groups gateway.real " +
 		find(c.t, `gateway (backup .*)TARGET`, out) + target)
-	n.retry("ls " + target + "/kits/* " + target + "/snapshots/*.json")
+	n.retry("ls " + target + "/kits/* " + target + "/encrypted/snapshots/*.json")
 }
