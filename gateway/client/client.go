@@ -31,6 +31,9 @@ type Signer func(message []byte) (keyID string, sig []byte, err error)
 type Options struct {
 	// Nodes are the base addresses of the nodes of one region: http://127.0.0.1:18001. No other address is ever called.
 	Nodes []string
+	// AllowPlaintext allows http:// addresses of other machines. Bills name people, so something else must then
+	// encrypt the connection.
+	AllowPlaintext bool
 	// HTTP is used as it is, except that it follows no redirect; nil for one that keeps many connections open.
 	HTTP *http.Client
 	// Sign signs each request. LoadKey returns one for a key file. If it is nil, the requests are unsigned.
@@ -114,6 +117,11 @@ func New(o Options) (*Client, error) {
 		u, err := url.Parse(n)
 		if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 			return nil, fmt.Errorf("%w: node %q", ErrOptions, n)
+		}
+		if !o.AllowPlaintext && IsExposed(n) {
+			return nil, bilingual.Parenthesized.Errorf(
+				"%w: node %q would get bills in plaintext; use https://, or set AllowPlaintext",
+				"账单将以明文发往该节点，请改用 https://，或设置 AllowPlaintext", ErrOptions, n)
 		}
 		if address := u.Scheme + "://" + u.Host; !slices.Contains(c.nodes.addresses, address) {
 			c.nodes.addresses = append(c.nodes.addresses, address)

@@ -274,6 +274,25 @@ func TestOptions(t *testing.T) {
 	}
 }
 
+// TestPlaintextNeedsConsent: a bill crosses no network in plaintext unless the program allows that.
+func TestPlaintextNeedsConsent(t *testing.T) {
+	t.Parallel()
+	for node, isExposed := range map[string]bool{
+		"http://node.example:18000": true, "HTTP://192.0.2.1": true, "http://127.0.0.1.example": true,
+		"http://localhost@node.example": true, "https://node.example": false, "http://localhost:1": false,
+		"http://127.0.0.2:1": false, "http://[::1]:1": false,
+	} {
+		o := client.Options{Nodes: []string{"https://first.example", node}}
+		if _, err := client.New(o); errors.Is(err, client.ErrOptions) != isExposed {
+			t.Errorf("%s: %v", node, err)
+		}
+		o.AllowPlaintext = true
+		if _, err := client.New(o); err != nil {
+			t.Errorf("%s, allowed: %v", node, err)
+		}
+	}
+}
+
 // TestTypes: absent, removed and set are three things; persons print masked; times are Beijing's.
 func TestTypes(t *testing.T) {
 	t.Parallel()

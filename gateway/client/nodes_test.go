@@ -56,7 +56,7 @@ func (serve inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func newClientInProcess(t *testing.T, serve inProcess, nodes ...string) *client.Client {
 	t.Helper()
-	return newClient(t, client.Options{Nodes: nodes, HTTP: &http.Client{Transport: serve}})
+	return newClient(t, client.Options{Nodes: nodes, HTTP: &http.Client{Transport: serve}, AllowPlaintext: true})
 }
 
 // TestUnreachableLeaderDoesNotStallEveryCall: behind a balancer the leader's own address does not respond. It is

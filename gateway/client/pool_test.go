@@ -29,7 +29,7 @@ func TestNewPaymentsLeaveConnectionsFree(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var node slowNode
-		c, err := client.New(client.Options{Nodes: []string{"http://node"}, HTTP: &http.Client{Transport: &node}})
+		c, err := client.New(client.Options{Nodes: []string{"https://node"}, HTTP: &http.Client{Transport: &node}})
 		if err != nil {
 			t.Fatal(err)
 		}

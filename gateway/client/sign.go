@@ -41,7 +41,7 @@ const skewIgnored = 30 * time.Second
 // request for its time. The header could have been forged on the way, so it counts only from a node reached by TLS or
 // on this machine.
 func (c *Client) adjustClock(node, date string) {
-	if c.sign == nil || !isAuthenticated(node) {
+	if c.sign == nil || IsExposed(node) {
 		return
 	}
 	theirs, err := http.ParseTime(date)
@@ -57,14 +57,10 @@ func (c *Client) adjustClock(node, date string) {
 	c.skew = off
 }
 
-// isAuthenticated reports whether answers of a node cannot be forged on the way.
-func isAuthenticated(node string) bool {
-	u, err := url.Parse(node)
-	if err != nil {
-		return false
-	}
-	ip := net.ParseIP(u.Hostname())
-	return u.Scheme == "https" || u.Hostname() == "localhost" || ip != nil && ip.IsLoopback()
+// IsExposed reports whether an address is plain HTTP to another machine, which the network can read and forge.
+func IsExposed(address string) bool {
+	u, err := url.Parse(address)
+	return err == nil && u.Scheme == "http" && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback()
 }
 
 // nodeTime is the time as the nodes have it.

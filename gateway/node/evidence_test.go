@@ -57,7 +57,8 @@ func newSigningRegion(t *testing.T) (*testNode, []*caller, *household) {
 	})
 	signed, err := client.New(client.Options{
 		Nodes: []string{"http://" + p.cfg.NodeID}, HTTP: &http.Client{Transport: handlerTransport{p}},
-		Sign: all[0].signMessage, Hash: func(b []byte) [32]byte { return emm.New().Sum(b) },
+		AllowPlaintext: true,
+		Sign:           all[0].signMessage, Hash: func(b []byte) [32]byte { return emm.New().Sum(b) },
 	})
 	if err != nil {
 		t.Fatal(err)

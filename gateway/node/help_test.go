@@ -293,7 +293,9 @@ func dial(t testing.TB, places ...*testNode) *client.Client {
 	for _, p := range places {
 		nodes = append(nodes, "http://"+p.cfg.NodeID)
 	}
-	c, err := client.New(client.Options{Nodes: nodes, HTTP: &http.Client{Transport: handlerTransport(places)}})
+	c, err := client.New(client.Options{
+		Nodes: nodes, HTTP: &http.Client{Transport: handlerTransport(places)}, AllowPlaintext: true,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -86,6 +86,7 @@ func (m *leakScenario) newWatchedClient(t testing.TB, places []*testNode) *clien
 	}
 	c, err := client.New(client.Options{
 		Nodes: nodes, HTTP: &http.Client{Transport: &leaktest.AnswerSearch{Search: m.hunt, Next: handlerTransport(places)}},
+		AllowPlaintext: true,
 	})
 	if err != nil {
 		t.Fatal(err)

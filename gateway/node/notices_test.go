@@ -102,7 +102,8 @@ func startHospitals(t *testing.T) *hospitals {
 func (h *hospitals) dialAs(key string, p *testNode) *client.Client {
 	return must(client.New(client.Options{
 		Nodes: []string{"http://" + p.cfg.NodeID}, HTTP: &http.Client{Transport: handlerTransport(h.nodes)},
-		Sign: h.keys[key].signMessage, Hash: sumSM3,
+		AllowPlaintext: true,
+		Sign:           h.keys[key].signMessage, Hash: sumSM3,
 	}))
 }
 
@@ -201,7 +202,7 @@ func TestAddressByTwoOfficers(t *testing.T) {
 	p, people := newStaffedNode(t, "li")
 	one, two := people["officer.one"], people["officer.two"]
 	id, digest := p.propose(one, "/admin/v1/platforms?new=true",
-		`{"key_id":"k","platform":"h","public":"`+newCaller(t, "k").public()+`","roles":["all"]}`)
+		`{"key_id":"k","platform":"h","public":"`+newCaller(t, "k").public()+`","roles":["grants"]}`)
 	p.approve(two, id, digest)
 	const path, body = "/admin/v1/notices/allow", `{"platform":"h","url":"https://his.example"}`
 	p.want(people["li"], http.MethodPost, path, body, http.StatusForbidden)

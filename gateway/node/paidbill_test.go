@@ -13,7 +13,8 @@ import (
 func (c *caller) connectTo(p *testNode) *client.Client {
 	gateway, err := client.New(client.Options{
 		Nodes: []string{"http://" + p.cfg.NodeID}, HTTP: &http.Client{Transport: handlerTransport{p}},
-		Sign: c.signMessage, Hash: func(b []byte) [32]byte { return emm.New().Sum(b) },
+		AllowPlaintext: true,
+		Sign:           c.signMessage, Hash: func(b []byte) [32]byte { return emm.New().Sum(b) },
 	})
 	p.f.require(err)
 	return gateway

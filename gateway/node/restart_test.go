@@ -125,7 +125,7 @@ func TestRollingRestart(t *testing.T) {
 	}
 	startAll(t, append(nodes[:3:3], home)...)
 	signed, err := client.New(client.Options{
-		Nodes: []string{"http://balancer"}, HTTP: &http.Client{Transport: balancer},
+		Nodes: []string{"http://balancer"}, HTTP: &http.Client{Transport: balancer}, AllowPlaintext: true,
 		Hash: func(data []byte) [32]byte { return emm.New().Sum(data) },
 		Sign: func(message []byte) (string, []byte, error) {
 			sig, failed := key.key.Sign(message)

@@ -36,7 +36,7 @@ func (p *testNode) checkRefusedForRoom(t *testing.T, call func(context.Context, 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var answer string
-	c, err := client.New(client.Options{Nodes: []string{"http://" + p.cfg.NodeID}, HTTP: &http.Client{
+	c, err := client.New(client.Options{Nodes: []string{"https://" + p.cfg.NodeID}, HTTP: &http.Client{
 		Transport: refusalTap{p, func(body string) { answer = body; cancel() }},
 	}})
 	if err != nil {

@@ -54,7 +54,7 @@ func (c *counter) connect() *client.Client {
 		nodes = append(nodes, "http://"+p.cfg.NodeID)
 	}
 	gateway, err := client.New(client.Options{
-		Nodes: nodes, HTTP: &http.Client{Transport: c},
+		Nodes: nodes, HTTP: &http.Client{Transport: c}, AllowPlaintext: true,
 		Sign: c.key.signMessage, Hash: func(b []byte) [32]byte { return emm.New().Sum(b) },
 	})
 	if err != nil {

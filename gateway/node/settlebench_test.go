@@ -121,7 +121,9 @@ func startSignedFamilies(b *testing.B) []*household {
 // dialSigned returns a client that signs its requests, once the region has its key.
 func dialSigned(b *testing.B, key *caller, places []*testNode) *client.Client {
 	b.Helper()
-	options := client.Options{HTTP: &http.Client{Transport: handlerTransport(places)}, Sign: key.signMessage}
+	options := client.Options{
+		HTTP: &http.Client{Transport: handlerTransport(places)}, Sign: key.signMessage, AllowPlaintext: true,
+	}
 	for _, p := range places {
 		options.Nodes = append(options.Nodes, "http://"+p.cfg.NodeID)
 	}

@@ -102,7 +102,8 @@ func runFlood(
 	for host, regions := range map[string]map[string]load.API{"loud": o.Regions, "quiet": o.Quiet} {
 		c, err := client.New(client.Options{
 			Nodes: []string{"http://" + host}, HTTP: &http.Client{Transport: load.Witness{RoundTripper: g}},
-			Connections: load.InFlightMax,
+			AllowPlaintext: true,
+			Connections:    load.InFlightMax,
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -351,6 +351,14 @@ def test_mistakes_are_not_sent(start: Start) -> None:
     assert not node.seen
 
 
+def test_plaintext_needs_consent() -> None:
+    for node in ("http://node.example:18000", "HTTP://192.0.2.1", "http://127.0.0.1.example"):
+        with pytest.raises(ValueError, match="allow_plaintext"):
+            Client(["https://first.example", node], KEY)
+        Client([node], KEY, allow_plaintext=True)
+    Client(["https://node.example", "http://localhost:1", "http://127.0.0.2:1", "http://[::1]:1"], KEY)
+
+
 def test_persons_are_not_printed() -> None:
     person = Person(id_type="01", id_number="310105195112103577", name="张海燕", region="310000")
     credential = Credential(type="id_card", holder_id_number=person.id_number)

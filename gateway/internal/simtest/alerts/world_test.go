@@ -187,6 +187,7 @@ func (w *world) findNode(leads bool) *machine {
 func (m *machine) newClient() *client.Client {
 	return must(client.New(client.Options{
 		Nodes: []string{"http://" + m.cfg.NodeID}, HTTP: &http.Client{Transport: m}, Patience: 15 * time.Second,
+		AllowPlaintext: true,
 	}))
 }
 

@@ -1,5 +1,6 @@
 """Sends a request to the nodes of a region until one answers: the same bytes each time, signed anew."""
 
+import ipaddress
 import os
 import random
 import secrets
@@ -44,12 +45,21 @@ class Request:
 
 class Transport:
     def __init__(
-        self, nodes: Sequence[str], signer: Signer | None, tls: ssl.SSLContext | None, attempt: float, patience: float
+        self,
+        nodes: Sequence[str],
+        signer: Signer | None,
+        tls: ssl.SSLContext | None,
+        attempt: float,
+        patience: float,
+        *,
+        allow_plaintext: bool,
     ) -> None:
         self._nodes = list(dict.fromkeys(node.rstrip("/") for node in nodes))
         urls = [urlsplit(node) for node in self._nodes]
         if not urls or any(u.scheme not in ("http", "https") or not u.hostname or u.path or u.query for u in urls):
             raise ValueError('nodes must be a list of base URLs, such as ["https://node-1.example:8443"]')
+        if not allow_plaintext and any(map(_is_exposed, self._nodes)):
+            raise ValueError("Use https://, or pass allow_plaintext=True. 请改用 https://，或明确允许明文传输。")
         if attempt <= 0 or patience <= 0:
             raise ValueError("attempt and patience must be more than 0 seconds")
         self._signer, self._attempt, self._patience = signer, attempt, patience
@@ -204,11 +214,19 @@ class Transport:
         }
 
     def _follow_clock(self, node: str, date: str) -> None:
-        url = urlsplit(node)
-        trusted = url.scheme == "https" or url.hostname in ("localhost", "127.0.0.1", "::1")  # else Date is forgeable
-        if trusted and (theirs := _parse_date(date)):
+        if not _is_exposed(node) and (theirs := _parse_date(date)):
             skew = theirs - time.time()
             self._skew = skew if abs(skew) >= _SKEW_IGNORED else 0.0
+
+
+def _is_exposed(node: str) -> bool:
+    """Tell whether an address is plain HTTP to another machine, which the network can read and forge."""
+    url = urlsplit(node)
+    try:
+        is_local = ipaddress.ip_address(url.hostname or "").is_loopback
+    except ValueError:
+        is_local = url.hostname == "localhost"
+    return url.scheme == "http" and not is_local
 
 
 def read_date(headers: Mapping[str, str]) -> datetime:

@@ -51,11 +51,12 @@ class Client:
         certificate: CertificateFiles | None = None,
         attempt: float = 35,
         patience: float = 60,
+        allow_plaintext: bool = False,
         skip_capture_wait: bool = False,
     ) -> None:
         if tls and certificate:
             raise ValueError("pass either tls or certificate")
-        self._transport = Transport(nodes, signer, tls, attempt, patience)
+        self._transport = Transport(nodes, signer, tls, attempt, patience, allow_plaintext=allow_plaintext)
         self._files, self._chain, self._renew_at = certificate, b"", float("inf")
         if certificate:
             self._load_certificate(certificate)

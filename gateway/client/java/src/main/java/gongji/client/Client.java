@@ -34,11 +34,17 @@ public final class Client {
    *
    * <p>skipCaptureWait has no effect, because settle never waits for the capture. It remains for released programs.
    */
-  public record Options(@Nullable SSLContext tls, Duration attempt, Duration patience, boolean skipCaptureWait) {
+  public record Options(
+      @Nullable SSLContext tls, Duration attempt, Duration patience, boolean skipCaptureWait, boolean allowPlaintext) {
     public Options {
       if (attempt.toMillis() <= 0 || patience.toMillis() <= 0) {
         throw new IllegalArgumentException("attempt and patience must be greater than 0");
       }
+    }
+
+    /** Allows no plaintext. */
+    public Options(@Nullable SSLContext tls, Duration attempt, Duration patience, boolean skipCaptureWait) {
+      this(tls, attempt, patience, skipCaptureWait, false);
     }
 
     /** Sets both times. */
@@ -53,7 +59,12 @@ public final class Client {
 
     /** Returns a copy with that value of skipCaptureWait. */
     public Options withSkipCaptureWait(boolean skip) {
-      return new Options(tls, attempt, patience, skip);
+      return new Options(tls, attempt, patience, skip, allowPlaintext);
+    }
+
+    /** Returns a copy that allows http:// addresses of other machines, for connections that something else encrypts. */
+    public Options withAllowPlaintext(boolean allow) {
+      return new Options(tls, attempt, patience, skipCaptureWait, allow);
     }
   }
 

@@ -65,6 +65,9 @@ final class Transport {
         || !nodes.stream().allMatch(node -> node.matches("https?://[^/?#]+") && URI.create(node).getHost() != null)) {
       throw new IllegalArgumentException("nodes must be base URLs, such as https://node-1.example:8443");
     }
+    if (!options.allowPlaintext() && nodes.stream().map(URI::create).anyMatch(Transport::isExposed)) {
+      throw new IllegalArgumentException("Use https://, or Options.withAllowPlaintext. 请改用 https://，或明确允许明文传输。");
+    }
     this.signer = signer;
     this.options = options;
     preferred = nodes.get(0);
@@ -268,9 +271,14 @@ final class Transport {
     return request.build();
   }
 
+  /** Tells whether an address is plain HTTP to another machine, which the network can read and forge. */
+  private static boolean isExposed(URI node) {
+    return node.getScheme().equals("http") && !node.getHost().matches("localhost|127(\\.\\d+){3}|\\[::1]");
+  }
+
   private void followClock(URI node, HttpHeaders headers) {
-    if (node.getScheme().equals("https") || List.of("localhost", "127.0.0.1", "[::1]").contains(node.getHost())) {
-      dateOf(headers, "Date").map(theirs -> Duration.between(Instant.now(), theirs)) // elsewhere it could be forged
+    if (!isExposed(node)) {
+      dateOf(headers, "Date").map(theirs -> Duration.between(Instant.now(), theirs))
           .ifPresent(off -> skew = off.abs().toSeconds() < SKEW_IGNORED_SECONDS ? Duration.ZERO : off);
     }
   }

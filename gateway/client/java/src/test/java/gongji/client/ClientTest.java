@@ -456,6 +456,16 @@ class ClientTest {
   }
 
   @Test
+  void plaintextNeedsConsent() {
+    var allowing = new Client.Options(null).withAllowPlaintext(true).withSkipCaptureWait(true);
+    for (String node : List.of("http://node.example:18000", "http://192.0.2.1", "http://127.0.0.1.example")) {
+      assertThrows(IllegalArgumentException.class, () -> new Client(List.of("https://first.example", node), null));
+      new Client(List.of(node), null, allowing);
+    }
+    new Client(List.of("https://node.example", "http://localhost:1", "http://127.0.0.2:1", "http://[::1]:1"), null);
+  }
+
+  @Test
   void personsAreNotPrinted() {
     var person = new Person("01", "310105195112103577", "张海燕", "310000");
     assertEquals("Person[***] Credential[***]", person + " " + new Credential("id_card", person.idNumber(), null));
