@@ -45,7 +45,22 @@ func (n *nightShift) await(who string, status int, text string, args ...string) 
 	return out.String()
 }
 
-// TestOnCall (R-27, R-28): at a node that does not lead, operators find a payment, open its persons and pause a pair,
+// checkFreeText checks that texts are in no process log or metric, and not in another region's audit log.
+func checkFreeText(t *testing.T, region []*testNode, other *testNode, texts ...string) {
+	t.Helper()
+	_, elsewhere := other.askAdmin(http.MethodGet, "/admin/v1/audit/log")
+	elsewhere = append(elsewhere, other.f.log.bytes()...)
+	for _, p := range append(region, other) {
+		elsewhere = append(elsewhere, p.askAPI("/metrics")...)
+	}
+	for _, text := range texts {
+		if bytes.Contains(elsewhere, []byte(text)) {
+			t.Errorf("%q has left the audit log", text)
+		}
+	}
+}
+
+// TestOnCall (R-27, R-28, R-47): at a node that does not lead, operators find a payment, open its persons and pause a pair,
 // each behind role and reason; an auditor finds all of it. Without a leader the node still tells what it has.
 func TestOnCall(t *testing.T) {
 	t.Parallel()
@@ -110,7 +125,7 @@ func TestOnCall(t *testing.T) {
 	n.await("olga", 0, "li wants to force the release of hold "+hold+" (¥3.00). Reason: letter 7", "payment", "stuck")
 
 	n.await("olga", 0, "active", "links", "list")
-	n.await("audrey", 1, "forbidden", "pause", "begin", "110000", "--reason", "x")
+	n.await("audrey", 1, "forbidden", "pause", "begin", "110000", "--reason", "refused call")
 	n.await("li", 0, "paused", "pause", "begin", "110000", "--reason", "wrong bills")
 	n.await("olga", 0, "wrong bills", "pause", "list")
 	n.await("olga", 0, "paused", "links", "list")
@@ -121,6 +136,12 @@ func TestOnCall(t *testing.T) {
 	act := approvalPattern.FindStringSubmatch(n.await("li", 1, "waits", "pause", "reopen", "110000", "--reason", "mended"))
 	n.await("wang", 0, "done", "acts", "approve", act[1], "--digest", act[2])
 	until(t, "payments go on", func() bool { return pay() == nil })
+	sh[0].callAs(nil, http.MethodPost, "/admin/v1/sessions", `{"name":"typed by a stranger"}`)
+	texts := []string{"call back", "ticket 5", "letter 7", "refused call", "wrong bills", "typed by a stranger"}
+	for _, text := range texts {
+		n.await("audrey", 0, text, "audit", "export")
+	}
+	checkFreeText(t, sh, bj, texts...)
 
 	n.await("audrey", 0, `"event":"reopened","operator":"li","object":"110000","result":"done","reason":"mended"`,
 		"audit", "export", "--person", "wang", "--output", "json")

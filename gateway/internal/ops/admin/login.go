@@ -21,6 +21,7 @@ import (
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 const (
@@ -212,7 +213,11 @@ func (s *Server) refuseLogin(q *http.Request, name, reason string, code code.Cod
 }
 
 func (s *Server) auditLogin(q *http.Request, name, reason string) {
-	s.Audit(q.Context(), "login_refused", slog.String("name", name), slog.String("reason", reason),
+	who := slog.String("name", name)
+	if reason == "challenge" || reason == "operator" { // No operator is known by that text.
+		who = slog.Any("name", telemetry.FreeText(name))
+	}
+	s.Audit(q.Context(), "login_refused", who, slog.String("reason", reason),
 		slog.String("result", auditlog.ResultRefused))
 }
 

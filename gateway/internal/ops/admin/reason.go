@@ -13,9 +13,11 @@ import (
 	"unicode/utf8"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/serving/search"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 const attrReason = search.AttrReason
@@ -86,13 +88,18 @@ func reasonOfAct(a *access.ActRecord) string {
 	return search.JoinReason(a.Change.Line.Attrs)
 }
 
-// queueLine has a line written into the audit log as soon as the region can.
+// queueLine has a line written into the audit log as soon as the region can. The process log gets it
+// immediately, without the operator's reason.
 func (s *Server) queueLine(ctx context.Context, l auditlog.Line) {
 	attrs := []slog.Attr{
 		slog.String("operator", l.Operator), slog.String("object", l.Object), slog.String("result", l.Result),
 	}
 	for _, a := range l.Attrs {
-		attrs = append(attrs, slog.String(a.Name, a.Value))
+		attr := slog.String(a.Name, a.Value)
+		if strings.Contains(a.Name, attrReason) && !code.Code(a.Value).Valid() {
+			attr = slog.Any(a.Name, telemetry.FreeText(a.Value))
+		}
+		attrs = append(attrs, attr)
 	}
 	s.Audit(ctx, l.Event, attrs...)
 }

@@ -10,6 +10,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // recallPayment brings an archived payment back into the state, so that a command can decide about it.
@@ -43,7 +44,7 @@ func (s *Service) findArchivedShares(institution, bill string) []ledger.BillShar
 		})
 	})
 	if code.Of(err) == code.ArchiveUnavailable {
-		s.Audit("bill_unchecked", slog.String("institution", institution), slog.String("bill", bill))
+		s.Audit("bill_unchecked", slog.String("institution", institution), slog.Any("bill", telemetry.FreeText(bill)))
 	}
 	return shares
 }

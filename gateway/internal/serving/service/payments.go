@@ -36,6 +36,7 @@ import (
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/serving/api"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // checkOrder makes the checks that need no other region, in the sequence that package api promises. The caller has
@@ -53,7 +54,7 @@ func (s *Service) checkOrder(ctx context.Context, o *payment.Order) error {
 	if !o.Beneficiary.HasNumber(o.Holder) {
 		s.Audit("impersonation", slog.String("beneficiary", o.Beneficiary.Number.Mask()),
 			slog.String("home", o.Beneficiary.Region), slog.String("credential", o.Credential),
-			slog.String("institution", o.Institution), slog.String("visit", o.VisitID))
+			slog.String("institution", o.Institution), slog.Any("visit", telemetry.FreeText(o.VisitID)))
 		return s.newRefusal(code.CredentialMismatch)
 	}
 	needsRemoteUse := o.Beneficiary.Region != string(s.Self) && o.EffectiveCredential() != payment.ECredential

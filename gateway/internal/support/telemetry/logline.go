@@ -6,6 +6,13 @@ import (
 	"slices"
 )
 
+// FreeText is what a person has typed, and may name someone. A process log gets a placeholder instead. The audit log
+// gets the text, because it reads the value without resolving it.
+type FreeText string
+
+// LogValue implements slog.LogValuer.
+func (FreeText) LogValue() slog.Value { return slog.StringValue("(withheld)") }
+
 // LogHandler passes lines on to another one. Safe for concurrent use.
 type LogHandler struct {
 	next    slog.Handler
