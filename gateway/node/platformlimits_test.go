@@ -89,34 +89,86 @@ func TestKeyWithInstitutions(t *testing.T) {
 	}
 }
 
-// TestWideKeysAreNamed (R-44): the second officer and the status are warned of a key that can bind and pay, and of one
-// without institutions. The status passes anyway.
-func TestWideKeysAreNamed(t *testing.T) {
+func formOfKey(id, platform string, key *caller, rights string) string {
+	return `{"key_id":"` + id + `","platform":"` + platform + `","public":"` + key.public() + `",` + rights + `}`
+}
+
+const (
+	paysForOne = `"roles":["payments"],"institutions":["H31000000001"]`
+	paysForAll = `"roles":["payments"],"institutions":["all"]`
+	onlyPays   = `"roles":["payments"]`
+	onlyBinds  = `"roles":["grants"]`
+)
+
+// TestWideKeysAreRejected (R-47): no platform gets both to bind and to pay, and a key pays for every institution only
+// if officers have written that out. The region remembers their choice for that key alone.
+func TestWideKeysAreRejected(t *testing.T) {
 	t.Parallel()
 	p, people := newStaffedNode(t)
-	one, key := people["officer.one"], newCaller(t, "k-hospital")
-	for _, c := range []struct {
-		rights        string
-		binds, isWide bool
-	}{
-		{`"roles":["payments","grants"]`, true, true},
-		{`"roles":["payments"]`, false, true},
-		{`"roles":["grants"]`, false, false},
-		{`"roles":["all"],"institutions":["H31000000001"]`, true, false},
-		{`"roles":["payments"]`, false, false},
+	one, two, key, other := people["officer.one"], people["officer.two"], newCaller(t, "k"), newCaller(t, "k")
+	const path, both, unlisted = "/admin/v1/platforms", "different platforms", "or write all"
+	early, earlyDigest := p.propose(one, path+"?new=true", formOfKey("k-early", "hospital", other, onlyBinds))
+	for _, c := range []struct{ query, form, why string }{
+		{"?new=true", formOfKey("k-1", "hospital", key, onlyPays), unlisted},
+		{"?new=true", formOfKey("k-1", "hospital", key, `"roles":["all"],"institutions":["all"]`), both},
+		{"?new=true", formOfKey("k-1", "hospital", key, `"roles":["payments","grants"],"institutions":["all"]`), both},
+		{"?new=true", formOfKey("k-1", "hospital", key, paysForAll), ""},
+		{"", formOfKey("k-1", "hospital", key, onlyPays+`,"rate_per_second":5`), ""},
+		{"", formOfKey("k-2", "hospital", other, onlyPays), unlisted},
+		{"", formOfKey("k-2", "hospital", other, onlyBinds), both},
+		{"?new=true", formOfKey("k-2", "app", key, onlyBinds), both},
+		{"?new=true", formOfKey("k-2", "app", other, onlyBinds), ""},
+		{"", formOfKey("k-3", "app", newCaller(t, "k"), paysForOne), both},
 	} {
-		id, digest := p.propose(one, "/admin/v1/platforms?new=true",
-			`{"key_id":"k-hospital","platform":"hospital","public":"`+key.public()+`",`+c.rights+`}`)
-		summary := p.want(one, http.MethodGet, "/admin/v1/acts/"+id, "", http.StatusOK)
-		p.approve(people["officer.two"], id, digest)
-		for _, text := range [][]byte{summary, p.want(one, http.MethodGet, "/admin/v1/status?core=ask", "", http.StatusOK)} {
-			if strings.Contains(string(text), "both create grants and pay") != c.binds ||
-				strings.Contains(string(text), "any institution's name") != c.isWide {
-				t.Errorf("%s: %s", c.rights, text)
-			}
+		if c.why == "" {
+			id, digest := p.propose(one, path+c.query, c.form)
+			p.approve(two, id, digest)
+			continue
 		}
-		p.awaitStatus(one, 0, "")
+		problem := p.want(one, http.MethodPost, path+c.query, c.form, http.StatusUnprocessableEntity)
+		if !strings.Contains(string(problem), c.why) {
+			t.Errorf("%s: %s", c.form, problem)
+		}
 	}
+	p.want(two, http.MethodPost, "/admin/v1/acts/"+early+"/approve", `{"digest":"`+earlyDigest+`"}`,
+		http.StatusUnprocessableEntity)
+	p.awaitStatus(one, 0, "")
+}
+
+// TestStoredWideKeys (R-47): keys from a time without that rule continue to work, and the status fails until officers
+// have narrowed them, one by one. A new wide key in the configuration is not imported.
+func TestStoredWideKeys(t *testing.T) {
+	t.Parallel()
+	f := newTestbed(t, shanghai)
+	p, keys := f.newNodes(shanghai, 1)[0], []*caller{newCaller(t, "k-1"), newCaller(t, "k-2")}
+	addKey := func(key *caller) {
+		p.cfg.Platforms = append(p.cfg.Platforms,
+			config.Platform{KeyID: key.id, Platform: "hospital", Public: key.public(), Roles: []string{"all"}})
+	}
+	addKey(keys[0])
+	addKey(keys[1])
+	startAll(t, p) // as a testnet, which may have such keys
+	p.stop()
+	people := f.startWithStaff([]*testNode{p})
+	one := people["officer.one"]
+	p.awaitStatus(one, 1, "any institution's name")
+	if status, problem := keys[0].sendBill(p, "/v1/quotes", func(*client.PaymentRequest) {}); status ==
+		http.StatusForbidden || status == http.StatusUnauthorized {
+		t.Errorf("the stored key is rejected: %+v", problem)
+	}
+	for _, key := range keys {
+		p.awaitStatus(one, 1, "both create grants and pay")
+		id, digest := p.propose(one, "/admin/v1/platforms", formOfKey(key.id, "hospital", key, paysForAll))
+		p.approve(people["officer.two"], id, digest)
+	}
+	p.awaitStatus(one, 0, "")
+
+	p.stop()
+	addKey(newCaller(t, "k-3"))
+	p.start()
+	until(t, "the log names the key and the fix", func() bool {
+		return strings.Contains(string(f.log.bytes()), "platform key k-3: roles: a platform that creates grants and pays")
+	})
 }
 
 // TestKeysOfOnePlatform (R-28, R-42): the second officer is warned of the usual mistakes with a further key, and a
@@ -124,18 +176,15 @@ func TestWideKeysAreNamed(t *testing.T) {
 func TestKeysOfOnePlatform(t *testing.T) {
 	t.Parallel()
 	p, people := newStaffedNode(t)
-	one, public := people["officer.one"], newCaller(t, "k").public()
-	form := func(id, platform, rights string) string {
-		return `{"key_id":"` + id + `","platform":"` + platform + `","public":"` + public + `",` + rights + `}`
-	}
-	const pays = `"roles":["payments"],"institutions":["H31000000001"]`
-	warnings := []string{"is a new platform", "both create grants and pay", "check them: H3100000002", "is removed"}
+	one, key := people["officer.one"], newCaller(t, "k")
+	form := func(id, platform, rights string) string { return formOfKey(id, platform, key, rights) }
+	const pays = paysForOne
+	warnings := []string{"is a new platform", "check them: H3100000002", "is removed"}
 	for i, c := range []struct{ form, want string }{
 		{form("k-1", "hospital", pays+`,"rate_per_second":5`), warnings[0]},
 		{form("k-2", "hospital", pays), ""},
-		{form("k-1", "hospital", pays), warnings[3]},
-		{form("k-2", "hospital", strings.Replace(pays, "00001", "0002", 1)), warnings[2]},
-		{form("k-3", "hospital", `"roles":["grants"]`), warnings[1]},
+		{form("k-1", "hospital", pays), warnings[2]},
+		{form("k-2", "hospital", strings.Replace(pays, "00001", "0002", 1)), warnings[1]},
 	} {
 		id, digest := p.propose(one, "/admin/v1/platforms?new="+strconv.FormatBool(i == 0), c.form)
 		summary := string(p.want(one, http.MethodGet, "/admin/v1/acts/"+id, "", http.StatusOK))
@@ -146,7 +195,6 @@ func TestKeysOfOnePlatform(t *testing.T) {
 		}
 		p.approve(people["officer.two"], id, digest)
 	}
-	p.awaitStatus(one, 0, warnings[1])
 	p.want(one, http.MethodPost, "/admin/v1/platforms", form("k-1", "another", pays), http.StatusConflict)
 }
 

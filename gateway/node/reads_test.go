@@ -76,7 +76,8 @@ func TestEveryReadIsAudited(t *testing.T) {
 	people := f.startWithStaff(places, "li", "wang", "audrey")
 	sh, audrey := places[0], people["audrey"]
 	id, digest := sh.propose(people["officer.one"], "/admin/v1/platforms?new=true",
-		`{"key_id":"k-app","platform":"app","public":"`+app.public()+`","roles":["all","supervision"],"for":["all"]}`)
+		`{"key_id":"k-app","platform":"app","public":"`+app.public()+`","for":["all"],`+
+			`"roles":["payments","read","supervision"],"institutions":["all"]}`)
 	sh.approve(people["officer.two"], id, digest)
 	m := &household{sh: dial(t, places...), child: personOf(shanghai, child)}
 	grant := m.createGrant(t, m.sh, personOf(shanghai, payer))

@@ -72,7 +72,7 @@ func (f *federation) changeOverToFront() {
 		}
 	}
 	f.byOfficers(newPlatformKey("his-1") +
-		`gateway platforms register his-1 --public "$PUBLIC" --platform his --new --role payments`)
+		`gateway platforms register his-1 --public "$PUBLIC" --platform his --new --role payments --institution all`)
 	front, behind := f.openFront()
 	f.byOfficers(newPlatformKey("his-2") + fill(f.t, page.command("platforms register"), "DIGEST", f.digestOf("platform")))
 	direct := f.callWithKey("../his-1.pem", f.beijing.nodes[0]) + " POST /v1/payments bill.json"

@@ -32,7 +32,7 @@ func (f *federation) acceptNationalApp() {
 	}
 	f.byOfficers(newPlatformKey("app") + "gateway platforms register " + appID + ` --public "$PUBLIC" ` +
 		page.command("--timestamp") + " yyyyMMddHHmmss " + page.command("--switch all") +
-		" --platform hospital --role payments")
+		" --platform hospital --role payments --institution all")
 	id := f.pay(bj, f.bill(bj, bj.child, "4.00", "auto"), "captured").PaymentID
 	dataKey := strings.ToUpper(hex.EncodeToString(f.applySM4("-e", appID[:16], []byte(appSecret))))[:16]
 	for _, n := range bj.nodes {

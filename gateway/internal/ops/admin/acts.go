@@ -326,6 +326,11 @@ func (s *Server) approveAct(w http.ResponseWriter, q *http.Request) (any, error)
 			return nil, err
 		}
 	}
+	if pending && a.Change != nil {
+		if err = s.recheckKey(a.Change); err != nil {
+			return nil, err
+		}
+	}
 	if pending && a.Change == nil {
 		if c.Change, err = s.changeOf(w, q, a); c.Change == nil {
 			return ownAnswer{}, err

@@ -61,12 +61,10 @@ func (s *Server) addFindings(ctx context.Context, out *admin.Status) {
 // the console to call it every second.
 func (s *Server) ListFindings() []admin.Finding {
 	in := s.Ledger.InForce()
-	lead, _ := s.Log.Leadership()
 	roots := s.findRoots(in)
 	return slices.Concat(s.Findings(), overview.JudgeOwnKeys(in, s.Now()), s.judgeStaff(), s.adviseUpkeep(in),
 		overview.AdviseClearing(in), s.listObstacle(in), s.adviseCenter(in), s.adviseSafe(in), s.tokens.Findings(s.Now()),
-		overview.AdviseSafeDefaults(in, s.Config.Operators, lead.Leader, s.Now()),
-		overview.JudgePremiumYears(in.Rules, s.Now()),
+		s.judgeWideKeys(in), overview.JudgePremiumYears(in.Rules, s.Now()),
 		overview.AdviseRoots(s.Config.NodeID, roots.Threshold, len(roots.Keys)))
 }
 

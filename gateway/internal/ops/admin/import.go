@@ -132,6 +132,9 @@ func (s *Server) platformOf(p config.Platform) (access.PlatformKey, error) {
 		RatePerSecond: p.RatePerSecond, CertDigest: p.CertDigest, CertSubject: p.CertSubject,
 		Institutions: p.Institutions,
 	})
+	if err == nil && !p.Revoked {
+		err = s.checkKeyReach(&access.RegisterPlatform{Platform: k})
+	}
 	if err != nil {
 		return k, fmt.Errorf("admin: platform key %s: %w", p.KeyID, err)
 	}

@@ -19,8 +19,10 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/formats/national"
 	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/ops/overview"
 	"gongji/gateway/internal/serving/api"
 	"gongji/internal/bilingual"
 )
@@ -90,8 +92,7 @@ func (s *Server) registerPlatform(w http.ResponseWriter, r *http.Request) (*chan
 	p.ForByRoles, p.Registered, p.Revoked, p.Reason = false, "", "", "" // stand in the list, and change nothing
 	k, err := s.parsePlatformKey(p)
 	if err != nil {
-		why := bilingual.Describe(err)
-		return nil, refuseInput(http.StatusUnprocessableEntity, why.EN, "平台密钥登记内容不正确："+why.ZH)
+		return nil, refuseKey(err)
 	}
 	keys := s.Ledger.InForce().Platforms
 	if err = checkPlatformName(keys, &k, r.URL.Query().Get("new") == "true"); err != nil {
@@ -102,9 +103,43 @@ func (s *Server) registerPlatform(w http.ResponseWriter, r *http.Request) (*chan
 		explainPlatformRefusal(&foreseen)
 		return nil, refuseWith(foreseen.Code, foreseen.Detail, foreseen.DetailZH)
 	}
-	return &change{"platform_registered", truncateID(k.ID), &access.RegisterPlatform{
-		Platform: k, Operator: callerOf(r.Context()).name, KeepsFor: len(p.For) == 0,
-	}, p}, nil
+	c := &access.RegisterPlatform{Platform: k, Operator: callerOf(r.Context()).name, KeepsFor: len(p.For) == 0}
+	if err = s.checkKeyReach(c); err != nil {
+		return nil, refuseKey(err)
+	}
+	return &change{"platform_registered", truncateID(k.ID), c, p}, nil
+}
+
+func refuseKey(cause error) error {
+	why := bilingual.Describe(cause)
+	return refuseInput(http.StatusUnprocessableEntity, why.EN, "平台密钥登记内容不正确："+why.ZH)
+}
+
+// checkKeyReach rejects a key that is too wide, except in a testnet.
+func (s *Server) checkKeyReach(c *access.RegisterPlatform) error {
+	if s.Config.Operators.None {
+		return nil
+	}
+	return overview.CheckRegistration(s.Ledger.InForce(), c, s.Now())
+}
+
+// recheckKey repeats that check for a pending act, because another key may have been registered while it waited.
+func (s *Server) recheckKey(pending *access.ActChange) error {
+	c, _ := ledger.DecodeCommand(pending.Command) // Apply rejects a command that cannot be read.
+	if key, ok := c.(*access.RegisterPlatform); ok {
+		if err := s.checkKeyReach(key); err != nil {
+			return refuseKey(err)
+		}
+	}
+	return nil
+}
+
+// judgeWideKeys leaves the keys to the leader, because a follower's state may be old.
+func (s *Server) judgeWideKeys(in ledger.InForce) []admin.Finding {
+	if s.Config.Operators.None || !leader.Leads(s.Log) {
+		return nil
+	}
+	return overview.JudgeWideKeys(in, s.Now())
 }
 
 // checkPlatformName rejects a new key whose platform is not what the officer believes. Request IDs belong to a

@@ -27,21 +27,6 @@ func describeRights(k *access.PlatformKey) admin.Words {
 	return say("%s, institutions: %s", "%s；机构：%s", rights, strings.Join(k.Institutions, ", "))
 }
 
-// WarnOfKey returns what officers must know before they approve a key with wide permissions. ofPlatform has the
-// roles of all its platform's keys.
-func WarnOfKey(roles, ofPlatform, institutions []string) []admin.Words {
-	var out []admin.Words
-	if api.MayPay(ofPlatform) && api.MayBind(ofPlatform) {
-		out = append(out, say("WARNING: This platform can both create grants and pay. The gateway verifies neither consent "+
-			"nor kinship, so it can bind a stranger and spend that account.",
-			"警告：该平台既能创建授权又能支付。网关不核实同意和亲属关系，因此它可以绑定陌生人并使用其账户。"))
-	}
-	if api.MayPay(roles) && (len(institutions) == 0 || institutions[0] == access.AllInstitutions) {
-		out = append(out, say("WARNING: This key can pay in any institution's name.", "警告：该密钥可以任何机构的名义支付。"))
-	}
-	return out
-}
-
 func (r Reader) summarizePlatform(c *access.RegisterPlatform) *admin.ActSummary {
 	old := r.InForce.Platforms[c.Platform.ID]
 	k, before := c.Inherit(old), say("This is a new key.", "这是新密钥。")
@@ -73,22 +58,18 @@ func (r Reader) summarizePlatform(c *access.RegisterPlatform) *admin.ActSummary 
 	return s
 }
 
-// warnOfPlatform judges a key together with the other keys of its platform.
+// warnOfPlatform asks the second officer to confirm what only people know: that a paying platform is new.
 func (r Reader) warnOfPlatform(k *access.PlatformKey) []admin.Words {
-	roles, isKnown := slices.Clone(k.Roles), false
+	isKnown := false
 	for _, other := range r.InForce.Platforms {
 		isKnown = isKnown || other.Platform == k.Platform
-		if other.Platform == k.Platform && other.ID != k.ID && other.Revoked.IsZero() {
-			roles = append(roles, other.Roles...)
-		}
 	}
-	out := WarnOfKey(k.Roles, roles, k.Institutions)
-	if !isKnown && api.MayPay(k.Roles) {
-		out = append(out, say("WARNING: %s is a new platform. If this key replaces another one, reject the request and "+
-			"name the old platform with --platform. Otherwise a retry can pay twice.",
-			"警告：%s 是新平台。如果该密钥用于更换另一把密钥，请驳回，并加 --platform 指明原平台，否则重试可能重复支付。", k.Platform))
+	if isKnown || !api.MayPay(k.Roles) {
+		return nil
 	}
-	return out
+	return []admin.Words{say("WARNING: %s is a new platform. If this key replaces another one, reject the request and "+
+		"name the old platform with --platform. Otherwise a retry can pay twice.",
+		"警告：%s 是新平台。如果该密钥用于更换另一把密钥，请驳回，并加 --platform 指明原平台，否则重试可能重复支付。", k.Platform)}
 }
 
 // listUndesignated names the codes that may be mistyped. It omits those that cannot be read.
