@@ -51,7 +51,8 @@ func checkPlatforms(t *testing.T, node topology.Node) {
 		if err != nil {
 			t.Fatal(err, &out)
 		}
-		err = p.Run(t.Context(), append(strings.Fields("platforms check --url "+node.APIURL()+" "+c.flags), "--key", file))
+		err = p.Run(t.Context(), append(strings.Fields("platforms check --url "+node.APIURL()+" "+c.flags),
+			"--key", file, "--convert", file+".pem"))
 		if gateway.Status(err) != c.status || !strings.Contains(out.String(), c.want) {
 			t.Errorf("%s: %v, want status %d and %q in\n%s", c.id, err, c.status, c.want, &out)
 		}

@@ -117,7 +117,8 @@ func TestErrorNamesTheProxy(t *testing.T) {
 	defer proxy.Close()
 	address := proxy.Listener.Addr().String()
 	for _, scheme := range []string{"http", "https"} {
-		c := exec.CommandContext(t.Context(), programs.Gateway(t), "whoami", "--admin", scheme+"://node.invalid:18001")
+		c := exec.CommandContext(t.Context(), programs.Gateway(t), "whoami", "--allow-plaintext",
+			"--admin", scheme+"://node.invalid:18001")
 		c.Env = []string{scheme + "_proxy=http://me:secret@" + address}
 		out, _ := c.CombinedOutput()
 		if find(t, "(?s)proxy "+address+".*node.invalid to no_proxy", string(out)); strings.Contains(string(out), "secret") {

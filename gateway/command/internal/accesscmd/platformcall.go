@@ -4,16 +4,18 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
+	"net/http/httptrace"
+	"sync/atomic"
 	"time"
 
-	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
 	"gongji/gateway/command/internal/cli"
-	"gongji/gateway/internal/ops/platformcheck"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/internal/support/webproxy"
+	"gongji/internal/bilingual"
 )
 
 // platformCall is one call of the platforms' API by hand, as for a region's first payment.
@@ -34,6 +36,8 @@ type platformConnection struct {
 	CA      string   `placeholder:"FILE" help:"CA of the node's certificate. Default: the system's CAs."`
 	TLSCert string   `placeholder:"FILE" help:"The platform's client certificate."`
 	TLSKey  string   `placeholder:"FILE" help:"Key of the client certificate."`
+
+	AllowPlaintext bool `help:"Allow an http:// address of another machine."`
 }
 
 // callBodyMax is above the largest request that a gateway takes, in bytes.
@@ -55,7 +59,11 @@ func (c *platformCall) Run(ctx context.Context, p *cli.Program) error {
 			return cli.RefuseWith("the body is not valid JSON: check its quotes and commas", "请求体不是 JSON：请检查引号和逗号")
 		}
 	}
-	a, err := gateway.Do(ctx, request)
+	var a client.Answer
+	err = c.watchConnections(ctx, p, func(ctx context.Context) error {
+		a, err = gateway.Do(ctx, request)
+		return err
+	})
 	if at, soon := gateway.CertificateExpiry(); soon {
 		p.Warn("the client certificate expires on %s: renew it\n", at.Format(time.DateOnly))
 	}
@@ -66,6 +74,41 @@ func (c *platformCall) Run(ctx context.Context, p *cli.Program) error {
 		return explainRejection(p, err)
 	}
 	return p.Print("%s\n", bytes.TrimSpace(a.Body))
+}
+
+// connectPatience is how long a command tries to connect before it says so.
+const connectPatience = 5 * time.Second
+
+// watchConnections runs calls, and replaces their error if they have reached no node. It ends them as soon as each node
+// has failed to prove its identity, because a retry cannot fix that.
+func (c *platformConnection) watchConnections(
+	ctx context.Context, p *cli.Program, calls func(context.Context) error,
+) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	var connected atomic.Bool
+	var unproven atomic.Int64
+	slow := time.AfterFunc(connectPatience, func() {
+		if !connected.Load() {
+			p.Warn("no node has accepted a connection yet; retrying\n")
+		}
+	})
+	defer slow.Stop()
+	err := calls(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
+		TLSHandshakeDone: func(_ tls.ConnectionState, failed error) {
+			_, lacksTLS := errors.AsType[tls.RecordHeaderError](failed)
+			if (lacksTLS || cli.IsUncertified(failed)) && unproven.Add(1) >= int64(len(c.URL)) && !connected.Load() {
+				stop(failed)
+			}
+		},
+	}))
+	if !errors.Is(err, client.ErrUnanswered) || connected.Load() {
+		return err
+	}
+	return cli.RefuseWith("nothing was sent: %s\nCheck --url, and put the region's ca.crt into the key's folder or --ca.",
+		"未发送任何内容：%s\n请核对 --url，并将统筹区的 ca.crt 放入密钥目录，或用 --ca 指定。",
+		bilingual.Describe(cmp.Or(context.Cause(ctx), err)))
 }
 
 // explainRejection puts a gateway's rejection into the user's language, and returns any other error unchanged.
@@ -84,18 +127,17 @@ func explainRejection(p *cli.Program, err error) error {
 
 // openClient uses a new connection for each request if kept is nil.
 func (c *platformConnection) openClient(p *cli.Program, kept *keptConnections) (*client.Client, error) {
-	suite := emm.New()
-	options := client.Options{Nodes: c.URL, Clock: p.Now, Hash: func(data []byte) [32]byte { return suite.Sum(data) }}
+	if err := cli.RefusePlaintext(c.AllowPlaintext, c.URL...); err != nil {
+		return nil, err
+	}
+	options := client.Options{Nodes: c.URL, Clock: p.Now, AllowPlaintext: c.AllowPlaintext}
 	if c.Key != "" {
 		if err := fillFromFolder(&c.Key, &c.CA, &c.TLSCert, &c.TLSKey); err != nil {
 			return nil, err
 		}
-		_, key, err := platformcheck.ReadKey(suite, c.Key)
+		key, err := readPrivateKey(c.Key)
 		if err != nil {
 			return nil, err
-		}
-		if key == nil {
-			return nil, cli.RefuseWith("%s is a public key: specify the private key", "%s 是公钥，请指定私钥", c.Key)
 		}
 		options.Sign = func(message []byte) (string, []byte, error) {
 			signature, failed := key.Sign(message)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"gongji/crypto"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/internal/ops/platformcheck"
@@ -32,16 +33,22 @@ type platformCheck struct {
 	CA      string `placeholder:"FILE" help:"CA of the node's certificate. Default: the system's CAs."`
 	TLSCert string `and:"tls" placeholder:"FILE" help:"The platform's client certificate."`
 	TLSKey  string `and:"tls" placeholder:"FILE" help:"Key of the client certificate."`
+	Convert string `placeholder:"FILE" help:"Copy the key into a new file that the clients can load, and check that."`
+
+	AllowPlaintext bool `help:"Allow an http:// address of another machine."`
 }
 
 // Run prints the findings. The error is ErrRefused if a step has failed.
 func (k *platformCheck) Run(ctx context.Context, p *cli.Program) error {
-	err := fillFromFolder(&k.Key, &k.CA, &k.TLSCert, &k.TLSKey)
+	err := cmp.Or(cli.RefusePlaintext(k.AllowPlaintext, k.URL), fillFromFolder(&k.Key, &k.CA, &k.TLSCert, &k.TLSKey))
+	if err == nil && k.Convert != "" {
+		err = convertKey(k.Key, k.Convert)
+	}
 	if err != nil {
 		return err
 	}
 	good := platformcheck.Run(ctx, platformcheck.Options{
-		KeyFile: k.Key, KeyID: cmp.Or(k.KeyID, KeyIDOf(k.Key)),
+		KeyFile: cmp.Or(k.Convert, k.Key), KeyID: cmp.Or(k.KeyID, KeyIDOf(k.Key)),
 		URL: k.URL, RequestFile: k.Request, CAFile: k.CA, TLSCertFile: k.TLSCert, TLSKeyFile: k.TLSKey,
 		Suite: emm.New(), Clock: p.Now,
 		Report: func(f platformcheck.Finding) { err = errors.Join(err, p.Print("%s\n", p.Out.FormatFinding(f))) },
@@ -50,6 +57,26 @@ func (k *platformCheck) Run(ctx context.Context, p *cli.Program) error {
 		return errors.Join(cli.RefuseWith("a check failed: see the lines marked FAIL", "检查未通过：见标有 FAIL 的各行"), err)
 	}
 	return err
+}
+
+func convertKey(from, to string) error {
+	key, err := readPrivateKey(from)
+	if err != nil {
+		return err
+	}
+	text, err := encodeSigningKey(key)
+	if err != nil {
+		return err
+	}
+	return cli.WriteNew(to, text)
+}
+
+func readPrivateKey(file string) (crypto.Private, error) {
+	_, key, err := platformcheck.ReadKey(emm.New(), file)
+	if err == nil && key == nil {
+		err = cli.RefuseWith("%s is a public key: specify the private key", "%s 是公钥，请指定私钥", file)
+	}
+	return key, err
 }
 
 // KeyIDOf returns the id that a platform's key has by default: the name of its file, without the ending.

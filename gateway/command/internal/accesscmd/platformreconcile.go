@@ -65,9 +65,13 @@ func (c *platformReconcile) Run(ctx context.Context, p *cli.Program) error {
 	}
 	bar := p.NewProgressBar("reading daily bills / 读取日对账单", int(date.Of(p.Now())-books.First)+2)
 	bar.Advance(0)
-	comparison, err := books.Fetch(ctx, gateway, c.Platform, func() {
-		bar.Advance(1)
-		debug.FreeOSMemory() // Otherwise several days' downloads are in memory at once.
+	var comparison *platformbooks.Comparison
+	err = c.watchConnections(ctx, p, func(ctx context.Context) error {
+		comparison, err = books.Fetch(ctx, gateway, c.Platform, func() {
+			bar.Advance(1)
+			debug.FreeOSMemory() // Otherwise several days' downloads are in memory at once.
+		})
+		return err
 	})
 	bar.End()
 	if err != nil {

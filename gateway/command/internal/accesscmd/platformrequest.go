@@ -104,12 +104,9 @@ func (c *platformRequestCommand) writeRequest(base string) error {
 	if err := makePlatformKeys(base); err != nil {
 		return err
 	}
-	public, signer, err := platformcheck.ReadKey(emm.New(), base+".pem")
+	signer, err := readPrivateKey(base + ".pem")
 	if err != nil {
 		return err
-	}
-	if signer == nil {
-		return cli.RefuseWith("%s is a public key: specify the private key", "%s 是公钥，请指定私钥", base+".pem")
 	}
 	key, err := cli.ParseFile(base+".key", textfile.SmallMax, tlsca.ParseKey)
 	if err != nil {
@@ -120,7 +117,7 @@ func (c *platformRequestCommand) writeRequest(base string) error {
 	if err != nil {
 		return err
 	}
-	text, err := papers.Sign(papers.PlatformRequest{Name: c.Name, Public: public, CSR: csr},
+	text, err := papers.Sign(papers.PlatformRequest{Name: c.Name, Public: signer.Public(), CSR: csr},
 		func(message []byte) (string, []byte, error) {
 			signature, failed := signer.Sign(message)
 			return c.Name, signature, failed

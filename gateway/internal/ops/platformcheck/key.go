@@ -15,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"gongji/crypto"
+	"gongji/gateway/client"
 	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/internal/support/textfile"
 )
@@ -70,6 +71,17 @@ func (c *checker) checkKey() Finding {
 		}
 	}
 	return c.readBytes(data)
+}
+
+// checkForm accepts only a private key that all three clients load. They read the same form, and the one for Python
+// also needs the public key in it.
+func (c *checker) checkForm() Finding {
+	if _, err := client.LoadKey(c.KeyID, c.KeyFile); err != nil || !c.hasPoint {
+		return finding.Fail("the clients need a PEM file with only this key, as PKCS#8 with its public key",
+			"客户端要求 PEM 文件中只有这把密钥，格式为含公钥的 PKCS#8").
+			Fix("Add --convert new.pem, and use that file.", "请加 --convert new.pem，并改用该文件。")
+	}
+	return finding.Pass("the clients can load this file", "客户端可以加载该文件")
 }
 
 // decodeKeyText reads hex or Base64; nil if it is neither.
@@ -229,7 +241,7 @@ func (c *checker) takePrivate(d, point []byte) Finding {
 		return finding.Fail("the public key in the file does not match the private key", "文件中的公钥与私钥不匹配").
 			Fix("The file is corrupted or is not an SM2 key. Export the key again.", "文件已损坏或不是 SM2 密钥，请重新导出。")
 	}
-	c.private, c.public = key, key.Public()
+	c.private, c.public, c.hasPoint = key, key.Public(), len(point) == crypto.PublicSize
 	return finding.Pass("found an SM2 private key, and the public key to register is", "SM2 私钥，应登记的公钥").
 		Show(c.publicText())
 }

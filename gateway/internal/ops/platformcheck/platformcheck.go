@@ -35,9 +35,10 @@ type Options struct {
 type checker struct {
 	Options
 
-	failed  bool
-	public  crypto.Public
-	private crypto.Private // nil if the file has a public key
+	failed   bool
+	public   crypto.Public
+	private  crypto.Private // nil if the file has a public key
+	hasPoint bool           // the file has the public key beside the private one
 
 	http            *http.Client
 	base            string
@@ -49,7 +50,11 @@ type checker struct {
 // Run reports each step as it ends, leaves out those that need a failed one, and returns whether none has failed.
 func Run(ctx context.Context, o Options) bool {
 	c := &checker{Options: o}
-	if c.report("key", c.checkKey()) && o.RequestFile != "" {
+	isRead := c.report("key", c.checkKey())
+	if c.private != nil {
+		c.report("key", c.checkForm())
+	}
+	if isRead && o.RequestFile != "" {
 		for _, f := range c.checkRequest() {
 			c.report("request", f)
 		}

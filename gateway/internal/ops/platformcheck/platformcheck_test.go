@@ -75,6 +75,7 @@ func expect(t *testing.T, o platformcheck.Options, failures int, want ...string)
 	return out
 }
 
+// TestKeyForms: the check reads every form, but passes only those that the clients load.
 func TestKeyForms(t *testing.T) {
 	d := newKey(t)
 	public := shell(t, "openssl pkey -in key.pem -pubout -outform DER | tail -c 65 | openssl base64 -A")
@@ -90,9 +91,17 @@ func TestKeyForms(t *testing.T) {
 		"Notepad":     "\ufeff" + strings.ReplaceAll(pem, "\n", "\r\n"),
 		"UTF-16":      "\xff\xfe" + strings.Join(strings.Split(pem, ""), "\x00") + "\x00",
 		"JSON":        fmt.Sprintf("%q", pem),
+		"CRLF":        strings.ReplaceAll(pem, "\n", "\r\n"),
+		"parameters":  shell(t, "openssl ecparam -name SM2; cat key.pem"),
+		"compressed":  shell(t, "openssl ec -in key.pem -conv_form compressed | openssl pkcs8 -topk8 -nocrypt"),
+		"no point":    shell(t, "openssl ec -in key.pem -no_public | openssl pkcs8 -topk8 -nocrypt"),
 	} {
 		t.Run(name, func(t *testing.T) {
-			expect(t, platformcheck.Options{KeyFile: save(t, text)}, 0,
+			failures, form := 1, "--convert"
+			if name == "PKCS8" || name == "CRLF" {
+				failures, form = 0, "the clients can load"
+			}
+			expect(t, platformcheck.Options{KeyFile: save(t, text)}, failures, form,
 				"private key, and the public key to register is: "+public+"\n")
 		})
 	}
