@@ -73,7 +73,8 @@ func RestoreWith(c config.Config, from string, o RestoreOptions) (raftlog.Saved,
 	}
 	saved, err := raftlog.RestoreWith(raftlog.Replay{
 		FS: o.FS, From: from, Dir: c.DataDir, Peers: listPeers(c), Machine: m, Entries: o.Entries,
-		Last: ledger.EncodeCommand(&ledger.Restored{Practice: o.Practice}), Markers: generation.ListRestoreMarkers(o.Practice),
+		Last:    ledger.EncodeCommand(&ledger.Restored{Practice: o.Practice}),
+		Markers: generation.ListRestoreMarkers(o.Practice),
 	})
 	if err != nil {
 		return saved, fmt.Errorf("node: restore: %w", err)

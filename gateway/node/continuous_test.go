@@ -175,13 +175,15 @@ func TestRestoreFromElsewhereIsComparedWithTheTarget(t *testing.T) {
 		r.loseAll()
 		return r.restoreNode(r.testNode, want, more...)
 	}
-	for _, text := range []string{restore(nil), restore(nil, "--from", elsewhere)} {
+	restore(backup.ErrOutdated, "--from", elsewhere)
+	chosen := restore(nil, "--from", elsewhere, "--name", must(r.openTarget(elsewhere).List(t.Context()))[0])
+	for _, text := range []string{restore(nil), chosen} {
 		shown := regexp.MustCompile(`Its time .*: (\S+Z)`).FindStringSubmatch(text)
 		if len(shown) == 0 || must(time.Parse(time.RFC3339, shown[1])).Before(began) {
 			t.Errorf("the time of the last entry is missing or wrong: %s", text)
 		}
 	}
-	r.wantText(restore(nil, "--from", elsewhere), "backup.target has newer data")
+	r.wantText(chosen, "backup.target has newer data")
 	r.must(os.RemoveAll(r.dir))
 	r.wantText(restore(nil, "--from", elsewhere), "not compared with backup.target")
 	r.must(must(backup.Open(r.dir, "", backup.Deps{})).RaiseGeneration(t.Context(), adapters.Generation{History: "x"}))

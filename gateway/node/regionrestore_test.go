@@ -240,7 +240,7 @@ func TestRestoreSparesAnUnreachableRegion(t *testing.T) {
 		y.approve(n, port, own...)
 		return n
 	}
-	y.awaitStatus(restore("copy", ""), "of-copy", "the old nodes may be running")
+	y.awaitStatus(restore("copy", "--before now"), "of-copy", "the old nodes may be running")
 
 	port = freeport.Base(t) // A copy that becomes the new target proves nothing about the old nodes either.
 	must(0, os.CopyFS(y.dir+"/moved", os.DirFS(y.dir+"/copy")))

@@ -111,7 +111,7 @@ func (f *federation) recoverWithoutPeer() {
 	f.do("lin", revocation)
 	lost := f.pay(f.shanghai, f.bill(f.shanghai, bj.child, "9.00", "auto"), "captured")
 	f.end("broker.pid", syscall.SIGTERM)
-	f.loseAndRestore(" --from " + manual)
+	f.loseAndRestore(fmt.Sprintf(" --from %s --name $(gateway backup list --from %[1]s | sed -n '1s/:.*//p')", manual))
 
 	call := f.callWithKey("office-1.pem", bj.nodes[0]) + " GET /v1/info"
 	f.retry("", call)

@@ -187,7 +187,7 @@ func (r *Restore) compareWithTarget(ctx context.Context, p *cli.Program, c confi
 		return nil
 	}
 	configured.UseKeys(chooseBackupKeys(p, c))
-	return log.CompareWith(ctx, configured)
+	return log.CompareWith(ctx, configured, r.Name != "" || r.Index != 0)
 }
 
 // ExplainRestore adds advice to the error of a restore, which may be nil.

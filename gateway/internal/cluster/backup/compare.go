@@ -18,9 +18,12 @@ var ErrNotOfTarget = bilingual.Errorf(
 	"the backup and backup.target belong to different histories: check --from, or correct backup.target",
 	"该备份与 backup.target 不属于同一段历史：请检查 --from，或更正 backup.target")
 
-// CompareWith adds a warning to the backup if the configured target reaches further than this log, or cannot be read.
-// A practice restore skips this comparison. Error: ErrNotOfTarget.
-func (l *ShippedLog) CompareWith(ctx context.Context, configured *Target) error {
+// ErrOutdated means that the configured target reaches further than a backup from elsewhere.
+var ErrOutdated = bilingual.Errorf("backup.target has newer data", "backup.target 的备份更新")
+
+// CompareWith refuses this log if the configured target reaches further. It only warns if an operator has chosen the
+// backup or its end, or if that target cannot be read. Errors: ErrNotOfTarget, ErrOutdated.
+func (l *ShippedLog) CompareWith(ctx context.Context, configured *Target, isChosen bool) error {
 	ctx, cancel := context.WithTimeout(ctx, compareWithin)
 	defer cancel()
 	m := l.m
@@ -43,13 +46,18 @@ func (l *ShippedLog) CompareWith(ctx context.Context, configured *Target) error 
 		return nil
 	}
 	generation, own := theirs.m.Generation, max(l.until, m.Index)
-	if generation > m.Generation || generation == m.Generation && theirs.until > own {
-		m.warn(fmt.Sprintf("backup.target has newer data: it reaches entry %[1]d of generation %[2]d, but this restore "+
-			"reaches only entry %[3]d of generation %[4]d. To lose less data, empty data_dir and restore without --from "+
-			"/ backup.target 的备份更新：可恢复到第 %[2]d 代第 %[1]d 条，本次仅到第 %[4]d 代第 %[3]d 条。如需减少丢失，请清空 data_dir 后不带 --from 重新恢复",
-			theirs.until, generation, own, m.Generation))
+	if generation < m.Generation || generation == m.Generation && theirs.until <= own {
+		return nil
 	}
-	return nil
+	newer := bilingual.Format(
+		"it reaches entry %d of generation %d, but this restore reaches only entry %d of generation %d",
+		"可恢复到第 %[2]d 代第 %[1]d 条，本次仅到第 %[4]d 代第 %[3]d 条", theirs.until, generation, own, m.Generation)
+	if isChosen || m.Version == 0 { // A bare snapshot has no name by which to choose it.
+		m.warn(fmt.Sprintf("backup.target has newer data: %s / backup.target 的备份更新：%s", newer.EN, newer.ZH))
+		return nil
+	}
+	return bilingual.Errorf("%w: %s. Restore without --from, or add --name %s to give up the newer data",
+		"%[2]s。请不带 --from 恢复，或加 --name %[3]s 以放弃较新的数据", ErrOutdated, newer, m.Name)
 }
 
 // WarnNotCompared adds the warning that the configured target may have a newer backup.
