@@ -54,6 +54,8 @@ type Remote struct { //nolint:recvcheck // calls take a copy, and only fillConne
 	Session string `group:"connection" placeholder:"FILE" help:"Session file, if not the default one (GONGJI_SESSION)."`
 	Profile string `group:"connection" placeholder:"NAME" help:"Profile that has these settings (GONGJI_PROFILE)."`
 
+	AllowPlaintext bool `group:"connection" help:"Allow an http:// address of another machine."`
+
 	route        *route           // nil unless the command line has filled in the fields
 	isMatched    bool             // --admin alone has selected the profile
 	hasOthers    bool             // another node could respond instead
@@ -250,6 +252,9 @@ func (r Remote) sendRequest(ctx context.Context, c Call, token string) (*http.Re
 	}
 	if r.local != nil {
 		return r.local.Do(q)
+	}
+	if err = RefusePlaintext(r.AllowPlaintext, r.Admin); err != nil {
+		return nil, err
 	}
 	listener, err := r.HTTPClient()
 	if err != nil {

@@ -105,7 +105,7 @@ func (t *route) learnRoster(ctx context.Context, from Remote, header string) {
 func (r Remote) askRegion(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	stranger := Remote{Admin: r.Admin, CA: r.CA, now: r.now}
+	stranger := Remote{Admin: r.Admin, CA: r.CA, AllowPlaintext: r.AllowPlaintext, now: r.now}
 	response, err := stranger.sendRequest(ctx, Call{Method: http.MethodPost, Path: challengesPath}, "")
 	if err != nil {
 		return "", err
