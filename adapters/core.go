@@ -91,6 +91,12 @@ type Prober interface {
 	Probe(ctx context.Context) error
 }
 
+// FieldLister is implemented by a Core that knows which fields of an account it returns, without looking a person up.
+type FieldLister interface {
+	// ListFields returns their names, such as "opening". It may fail with ErrUnsupported.
+	ListFields(ctx context.Context) ([]string, error)
+}
+
 // Clock is implemented by a Core that can report its own time. A gateway compares its clock with it after a start.
 type Clock interface {
 	// ReadClock returns the core system's time, with a precision of a second or better. It changes nothing.

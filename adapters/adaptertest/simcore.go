@@ -91,6 +91,8 @@ type SimCore struct {
 	premiumsDown bool
 	noRecovery   bool
 	generation   adapters.Generation
+
+	withholdsOpenings bool
 }
 
 // delivery is a call on its way to the core.
@@ -130,6 +132,13 @@ func (s *SimCore) SetFaults(f Faults) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.faults = f
+}
+
+// WithholdOpenings makes all opening balances provisional, or publishes them again. At first they are published.
+func (s *SimCore) WithholdOpenings(withholds bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.withholdsOpenings = withholds
 }
 
 // Met returns how often each fault was met.
@@ -395,6 +404,7 @@ func (s *SimCore) Person(ctx context.Context, p adapters.Person) (adapters.Accou
 			return refused
 		}
 		a = known.account.InYear(adapters.BusinessYear(now))
+		a.Provisional = s.withholdsOpenings
 		a.ID = "A-" + strconv.FormatUint(crc64.Checksum([]byte(known.person.Number), crc64.MakeTable(crc64.ISO)), 36)
 		if s.ledger.hasFlaw(FlawUntruthfulOpenHolds) {
 			a.Held = 0

@@ -26,6 +26,17 @@ func (t *tx) QueueStatement(ctx context.Context, field string, args ...any) sqlc
 	return t.queueRegion(last, args, new([]*sql.ColumnType))
 }
 
+// ReadColumns implements sqlcore.Region.
+func (t *tx) ReadColumns(ctx context.Context) ([]string, error) {
+	var columns []*sql.ColumnType
+	_, err := t.queueRegion(t.d.region[sqlcore.FieldAccount][0], []any{nil, nil}, &columns)(ctx)
+	var names []string
+	for _, c := range columns {
+		names = append(names, strings.ToLower(c.Name()))
+	}
+	return names, err
+}
+
 // runList returns one empty row if every statement has matched a row. It stops as soon as one matches none.
 func (t *tx) runList(ctx context.Context, field string, list []statement, args []any) ([]sqlcore.Row, error) {
 	var rows []sqlcore.Row

@@ -55,6 +55,24 @@ func (t *tx) QueueStatement(_ context.Context, field string, args ...any) sqlcor
 	}}, args[:parameters.Load()]))
 }
 
+// ReadColumns implements sqlcore.Region.
+func (t *tx) ReadColumns(ctx context.Context) ([]string, error) {
+	sql, _ := t.d.accounts.statement(sqlcore.FieldAccount)
+	sql, err := t.encodeStatement(sql)
+	if err = cmp.Or(err, t.flush(ctx)); err != nil {
+		return nil, err
+	}
+	description, err := t.pg.Prepare(ctx, "", sql, nil)
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, f := range description.Fields {
+		names = append(names, f.Name)
+	}
+	return names, nil
+}
+
 func readRegion(field string, rows pgx.Rows) []sqlcore.Row {
 	var all []sqlcore.Row
 	for rows.Next() {

@@ -45,8 +45,7 @@ func (c *Client) Person(ctx context.Context, p adapters.Person) (adapters.Accoun
 	return account, err
 }
 
-// toAccount reads what the core said. A core that does not know the opening of the year leaves year and opening out:
-// then the gateway takes the balance before the year's first act instead.
+// toAccount reads what the core said. A core that does not know the opening of the year leaves year and opening out.
 func (a accountBody) toAccount() (adapters.Account, error) {
 	scheme, err := strconv.ParseUint(a.Scheme, 10, 16)
 	if err != nil {

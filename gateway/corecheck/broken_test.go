@@ -17,6 +17,7 @@ import (
 	"gongji/adapters"
 	"gongji/adapters/rest"
 	"gongji/gateway/corecheck"
+	"gongji/gateway/internal/cluster/generation"
 )
 
 const reference = "../../examples/core/"
@@ -174,6 +175,7 @@ func referencePeople() corecheck.People {
 		Suspended: &corecheck.Person{IDType: "01", IDNumber: "110101198507150025", Name: "测试乙"},
 		Resident:  &corecheck.Person{IDType: "01", IDNumber: "110101201012120033", Name: "测试丙"},
 		Unknown:   corecheck.Person{IDType: "01", IDNumber: "110101197001010041", Name: "无名"}, PremiumYear: 2100,
+		Balance: "4084.00",
 	}
 }
 
@@ -205,4 +207,28 @@ func TestBrokenServers(t *testing.T) {
 		})
 	}
 	_ = several.Wait() // none of them fails
+}
+
+func checkClaims(t *testing.T, system adapters.Core) {
+	t.Helper()
+	for _, region := range []string{"110000", "310000", "110000"} {
+		if isOwn, err := generation.ClaimCore(t.Context(), system, region, false); err != nil ||
+			isOwn != (region == "110000") {
+			t.Errorf("the claim of %s: %t, %v", region, isOwn, err)
+		}
+	}
+}
+
+// TestOneRegionClaimsAServer: it belongs to the first one. After a start, only a new beginning may claim it.
+func TestOneRegionClaimsAServer(t *testing.T) {
+	t.Parallel()
+	system := startBrokenServer(t, nil)
+	checkClaims(t, system)
+	require(t, generation.CorePlace(system).Fence.RaiseGeneration(t.Context(), adapters.Generation{History: "earlier"}))
+	for _, startsAgain := range []bool{false, true} {
+		isOwn, err := generation.ClaimCore(t.Context(), system, "110000", startsAgain)
+		if err != nil || isOwn != startsAgain {
+			t.Errorf("starts again: %t, gets the system: %t, %v", startsAgain, isOwn, err)
+		}
+	}
 }

@@ -21,7 +21,7 @@ import (
 func readTestPeople(t *testing.T) corecheck.People {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "people.yaml")
-	text := strings.Replace(corecheck.PeopleExample, "# premium_year", "premium_year", 1)
+	text := strings.Replace(corecheck.PeopleExample, "# premium_year", "premium_year", 1) + "balance: 50.00\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -348,6 +348,26 @@ func TestAccountIDIsRequired(t *testing.T) {
 			_, err := corecheck.Run(t.Context(), renamingCore{newSimCore(who, 0), id}, newOptions(who))
 			if !errors.Is(err, corecheck.ErrTestAccount) || !strings.Contains(err.Error(), "permanent ID") {
 				t.Errorf("%s: %v", name, err)
+			}
+		})
+	}
+}
+
+// TestBalanceIsRequired: only a typed balance finds a system that mistakes yuan for fen everywhere. The error
+// offers no amount to copy.
+func TestBalanceIsRequired(t *testing.T) {
+	t.Parallel()
+	for typed, want := range map[string]string{
+		"": "set balance", "0.00": "set balance", "5000": "set balance",
+		"5000.00": "another amount", "0.50": "another amount",
+	} {
+		who := readTestPeople(t)
+		who.Balance = typed
+		synctest.Test(t, func(t *testing.T) {
+			_, err := corecheck.Run(t.Context(), newSimCore(who, 0), newOptions(who))
+			if !errors.Is(err, corecheck.ErrTestAccount) || !strings.Contains(err.Error(), want) ||
+				strings.Contains(err.Error(), "5000") {
+				t.Errorf("%q: %v", typed, err)
 			}
 		})
 	}

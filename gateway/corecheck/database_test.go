@@ -21,6 +21,7 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/core"
 	"gongji/gateway/corecheck"
+	"gongji/gateway/internal/cluster/fitness"
 )
 
 func require(t *testing.T, err error) {
@@ -115,12 +116,26 @@ func checkMistakes(t *testing.T, c config.Config) {
 	unreachable.Adapter.MySQL.ConnectionFile = filepath.Join(t.TempDir(), "connection")
 	require(t, os.WriteFile(unreachable.Adapter.MySQL.ConnectionFile, []byte("a@unix("+t.TempDir()+"/none)/b"), 0o600))
 	for want, wrong := range map[string]config.Config{
-		"changed the balance by": amountInYuan, "the test account has 0.50 yuan": allInYuan, "数据库无法使用": unreachable,
+		"changed the balance by": amountInYuan, "another amount than balance": allInYuan, "数据库无法使用": unreachable,
 	} {
 		if _, err := runCheck(t, wrong); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
+}
+
+// checkNewRegion expects a database that gives the opening balance, and that only one region can claim.
+func checkNewRegion(t *testing.T, c config.Config) {
+	t.Helper()
+	system, closer, err := core.Open(t.Context(), c,
+		core.Deps{Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
+	require(t, err)
+	defer func() { _ = closer.Close() }()
+	fields, err := fitness.ListFields(t.Context(), system)
+	if err != nil || !slices.Contains(fields, "opening") || !slices.Contains(fields, "year") {
+		t.Errorf("%s returns %v, %v", c.Adapter.Kind, fields, err)
+	}
+	checkClaims(t, system)
 }
 
 // checkDatabase returns the median of each kind of call in milliseconds.
@@ -130,6 +145,7 @@ func checkDatabase(t *testing.T, c config.Config) map[string]float64 {
 	if err != nil || report.Result != corecheck.Conforms {
 		t.Fatalf("%s: %v, %+v", c.Adapter.Kind, err, report)
 	}
+	checkNewRegion(t, c)
 	medians := map[string]float64{}
 	for _, s := range report.Speed {
 		medians[s.Call] = s.P50MS

@@ -49,7 +49,7 @@ type People struct {
 	Suspended   *Person `yaml:"suspended"`    // in the employee scheme, not in normal status
 	Resident    *Person `yaml:"resident"`     // in the resident scheme
 	PremiumYear int     `yaml:"premium_year"` // the first of twelve years whose premiums of Resident mean nothing
-	// Balance is what Account must have in yuan, such as 50.00. If it is empty, the balance is only shown.
+	// Balance is what Account must have in yuan, such as 50.00. It is required.
 	Balance string `yaml:"balance"`
 	// PremiumDue is what Resident owes for PremiumYear in yuan. It is empty if the core system states no amounts.
 	PremiumDue string `yaml:"premium_due"`

@@ -14,6 +14,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
+	"gongji/gateway/internal/domain/money"
 	"gongji/internal/bilingual"
 )
 
@@ -56,8 +57,6 @@ type Options struct {
 	// Progress, if set, is called for each promise when its check begins, with an empty verdict, and again with the
 	// verdict.
 	Progress func(number, of int, promise Text, verdict Verdict)
-	// ShowBalance, if set, gets the test account's balance in yuan before any money moves.
-	ShowBalance func(yuan string)
 }
 
 // Run checks a core and returns the report. An error comes from the options, the test persons or ctx; what the core
@@ -149,8 +148,7 @@ func (o Options) checkPeople(ctx context.Context, core adapters.Core) error {
 			wrong = append(wrong, fmt.Errorf("%s: %w", p, bilingual.JoinedError(o.People.newMasker().Replace(err.Error()))))
 		case !fits(a):
 			problem := bilingual.ChineseFirst.Errorf("%s", "%s", bilingual.Text{EN: want.EN, ZH: want.ZH})
-			wrong = append(wrong, fmt.Errorf("%s: %w (scheme %d, status %d, balance %d, held %d fen)",
-				p, problem, a.Scheme, a.Status, a.Balance, a.Held))
+			wrong = append(wrong, fmt.Errorf("%s: %w (scheme %d, status %d)", p, problem, a.Scheme, a.Status))
 		case a.Scheme != adapters.SchemeEmployee: // A resident may have no account.
 		case ids[a.ID] || a.ID == p.person().Number:
 			wrong = append(wrong, fmt.Errorf("%s: %w", p, errNoAccountID))
@@ -159,7 +157,9 @@ func (o Options) checkPeople(ctx context.Context, core adapters.Core) error {
 		}
 	}
 	look(&o.People.Account, func(a adapters.Account) bool {
-		wrong = append(wrong, o.checkBalance(a.Balance)...)
+		if err := CompareBalance(a, o.People.Balance); err != nil {
+			wrong = append(wrong, fmt.Errorf("%s: %w", o.People.Account, err))
+		}
 		return a.Scheme == adapters.SchemeEmployee && a.Status == adapters.StatusNormal &&
 			a.Balance-a.Held >= adaptertest.ConformBalance
 	}, Text{
@@ -180,19 +180,21 @@ func (o Options) checkPeople(ctx context.Context, core adapters.Core) error {
 	return nil
 }
 
-// checkBalance shows the balance, and compares it with the file. No other check can find a core system that uses yuan
-// for fen in all of its calls, and such a system moves a hundred times the money.
-func (o Options) checkBalance(fen int64) []error {
-	yuan := fmt.Sprintf("%d.%02d", fen/100, fen%100)
-	if o.ShowBalance != nil {
-		o.ShowBalance(yuan)
+// CompareBalance compares an account with the balance that a person has typed in yuan. No other check can find a core
+// system that uses yuan for fen in all of its calls, and such a system moves a hundred times the money. The error has
+// no amount, so that nobody copies the wrong one.
+func CompareBalance(a adapters.Account, typed string) error {
+	want, err := money.Parse(typed)
+	if err != nil || want == 0 {
+		return bilingual.Errorf("set balance to what the agency's own screen shows for this account, in yuan with two "+
+			"decimals and above zero, such as 50.00", "请将 balance 设为经办系统界面显示的该账户余额，以元为单位，带两位小数且大于零，如 50.00")
 	}
-	if o.People.Balance == "" || o.People.Balance == yuan {
-		return nil
+	if a.Balance != want.Fen() {
+		return bilingual.Errorf("the core system returns another amount than balance: read the balance again on the "+
+			"agency's own screen, and check that all queries or calls convert between yuan and fen",
+			"核心系统返回的余额与 balance 不符：请在经办系统界面上重新查看余额，并检查所有查询或调用是否正确换算了元和分")
 	}
-	return []error{bilingual.Errorf("the test account has %s yuan, but the file says %s: write the balance with two "+
-		"decimals, and check that all amounts are in fen",
-		"测试账户余额为 %s 元，而文件中是 %s：余额应带两位小数，并请检查所有金额是否以分为单位", yuan, o.People.Balance)}
+	return nil
 }
 
 // askPerson reads a person's account, and repeats the call if there is no answer, as the run does.

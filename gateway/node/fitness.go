@@ -98,6 +98,7 @@ func (n *Node) checkHealth(ctx context.Context) admin.Core {
 	var refreshing sync.WaitGroup
 	defer refreshing.Wait()
 	refreshing.Go(func() { n.fitness.Refresh(brief, fitness.Fresh, 0) })
+	refreshing.Go(func() { n.checkOpenings(ctx) }) // askCore reports a core system that does not respond.
 	return n.askCore(ctx)
 }
 
@@ -275,7 +276,11 @@ func (n *Node) listSampleRules() []admin.Finding {
 	if err != nil || n.cfg.Operators.None || !rulebook.IsSample(*rules) {
 		return nil
 	}
-	return []admin.Finding{fitness.Export("", "rules", finding.Warn(
+	judge := finding.Fail
+	if n.cfg.Adapter.Kind == config.AdapterEmbedded { // It may be a trial.
+		judge = finding.Warn
+	}
+	return []admin.Finding{fitness.Export("", "rules", judge(
 		"the rules in force are a sample, with invented shares, limits and institutions",
 		"现行规则是示例，其比例、限额和定点机构均为虚构").
 		Fix("Activate the region's own rules with gateway rules apply.", "请用 gateway rules apply 启用本区的规则。"))}

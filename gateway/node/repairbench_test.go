@@ -95,8 +95,8 @@ func startOnPostgres(b *testing.B, connection string) (*testNode, []*household) 
 	core := must(postgres.Open(b.Context(), postgres.Options{
 		Connection: connection, Schema: "gongji", Connections: 16, Timeout: 2 * time.Second, Logger: quiet,
 	}, postgres.Statements{
-		Account: `SELECT certno AS account, psn_name AS name, insutype AS scheme, '1' AS status, fen AS balance
-			FROM insured WHERE certno = $1`,
+		Account: `SELECT certno AS account, psn_name AS name, insutype AS scheme, '1' AS status, fen AS balance,
+			fen AS opening, extract(year FROM now() AT TIME ZONE 'Asia/Shanghai')::int AS year FROM insured WHERE certno = $1`,
 		Take: "UPDATE insured SET fen = fen - $2 WHERE certno = $1 AND fen >= $2 RETURNING fen AS balance",
 		Give: "UPDATE insured SET fen = fen + $2 WHERE certno = $1 RETURNING fen AS balance",
 	}))

@@ -71,10 +71,14 @@ func (n *Node) chooseStateMachine() consensus.StateMachine {
 }
 
 func (n *Node) openUpgrade() error {
-	n.upgrader = upgrade.New(upgrade.Deps{
+	d := upgrade.Deps{
 		Log: n.log.ungatedLog, Ledger: n.ledger, Config: n.cfg.Upgrade, Logger: n.deps.Logger,
 		Ask: func(ctx context.Context) map[string]int { return n.members.AskEffects(ctx) }, // It is made later.
-	})
+	}
+	if n.deps.Core != nil && !n.practice {
+		d.IsCoreReady = func(ctx context.Context) bool { return n.checkOpenings(ctx) && n.listOpenings() == nil }
+	}
+	n.upgrader = upgrade.New(d)
 	set := telemetry.NewMetricSet(n.registry)
 	set.GaugeFunc("gongji_effects_version", "The effects version that is active in the region.",
 		func() float64 { return float64(n.upgrader.Version()) })

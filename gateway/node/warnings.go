@@ -41,6 +41,7 @@ func (n *Node) listFindings() []admin.Finding {
 		n.fitness.ListFindings(),
 		n.listSampleRules(),
 		n.listCoreRisks(),
+		n.listOpenings(),
 	)
 }
 

@@ -133,7 +133,7 @@ const (
 func readDatabase(ctx context.Context, c topology.SessionCore) (*check.CoreBook, error) {
 	b, a := check.NewCoreBook(), check.CoreAccount{}
 	year := "i.balc_year"
-	if !hasColumn(ctx, c, "balc_year") { // The manual's example table has no such column.
+	if !hasColumn(ctx, c, "balc_year") { // The table of an earlier release has no such column.
 		year = strconv.Itoa(yearOf(time.Now()))
 	}
 	ownChange := "0"

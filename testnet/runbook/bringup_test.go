@@ -58,10 +58,10 @@ func (f *federation) fillPostgres(server *pgtest.Server) {
 	f.t.Helper()
 	blocks := readSection(f.t, "core-sql.md", "Connect PostgreSQL").blocks(4)
 	payer, child := f.beijing.payer, f.beijing.child
-	// The check of the books needs the two opening balances.
+	// The check of the books needs the first balance.
 	must(f.t, pgtest.Exec(f.t.Context(), f.database.Postgres, blocks[0]+blocks[1]+fmt.Sprintf(`
-		ALTER TABLE insured ADD opened numeric, ADD year_balc numeric;
-		INSERT INTO insured VALUES (1, '%s', '%s', '310', '1', 5000, 5000, 5000), (2, '%s', '%s', '390', '1', 0, 0, 0)`,
+		ALTER TABLE insured ADD opened numeric; `+insertInsured+`
+		(1, '%s', '%s', '310', '1', 5000, 5000, 5000), (2, '%s', '%s', '390', '1', 0, 0, 0)`,
 		payer.number, payer.name, child.number, child.name)))
 	f.write(coreFile, blocks[2])
 	f.write("core/core.connection", server.Connection("gateway", "postgres"))
@@ -91,7 +91,11 @@ func (f *federation) setUp() {
 	}
 	f.awaitVersion()
 	for _, r := range f.regions {
-		f.retry(r.nodes[2].folder, "gateway check", `ok +kafka`, `ok +roots .*2 of 3`, `(ok|warn) +rules`)
+		check := "gateway check"
+		if f.isLax && r == f.beijing {
+			check = "! gateway check > said.txt && cat said.txt && grep -E 'FAIL +platforms' said.txt"
+		}
+		f.retry(r.nodes[2].folder, check, `ok +kafka`, `ok +roots .*2 of 3`, `(ok|warn) +rules`)
 		f.awaitLinks(r)
 	}
 	f.retry(f.shanghai.nodes[2].folder, "gateway check", `warn +rules .*invented test data`)
@@ -109,7 +113,7 @@ func (f *federation) setUpRegion(r *region, settings string) {
 	invitation := find(f.t, fingerprintOf, f.run("", localize(f.example("office invite"))))
 	f.run("", localize("mkdir -p backup/110000 110000; cd 110000; gateway platforms request hospital")+
 		"; gateway platforms request app")
-	text := fill(f.t, f.describeRegion()+"safe_passphrase_file: safe.phrase\n",
+	text := fill(f.t, withSample(f.t, f.describeRegion(), r.payer)+"safe_passphrase_file: safe.phrase\n",
 		"bj1=bj1.example, bj2=bj2.example, bj3=bj3.example", listNodes(r.nodes),
 		", zhou.card", "", // The procedures must also work with two officers. A country has all three.
 		"/media/usb/", "", "/backup", "backup",
@@ -119,7 +123,7 @@ func (f *federation) setUpRegion(r *region, settings string) {
 	text = localize(text) + settings + fmt.Sprintln("port:", first.port())
 	create := strings.TrimSpace(f.example("region create")) + " --dir " + first.folder
 	if f.isLax && r == f.beijing { // Only the release accepts such a file.
-		text = regexp.MustCompile(`(?m)^(core|core_sample|rules|safe_passphrase_file):.*\n|, institutions: \[\w+]`).
+		text = regexp.MustCompile(`(?m)^(core: embedded|rules: sample|core_sample:|safe_passphrase_file:).*\n|, institutions: \[\w+]`).
 			ReplaceAllString(text, "")
 		create = fill(f.t, create, "gateway", programs.ReleaseCommands(f.t))
 	}

@@ -69,7 +69,7 @@ func (f *federation) continueDailyCheck() {
 func (f *federation) addWalletPayer(account int, payer, beneficiary person) string {
 	f.t.Helper()
 	must(f.t, pgtest.Exec(f.t.Context(), f.database.Postgres, fmt.Sprintf(
-		"INSERT INTO insured VALUES (%d, '%s', '%s', '310', '1', 5000, 5000, 5000)", account, payer.number, payer.name)))
+		insertInsured+"(%d, '%s', '%s', '310', '1', 5000, 5000, 5000)", account, payer.number, payer.name)))
 	var commitment client.Commitment
 	must(f.t, f.call(f.beijing, http.MethodGet, "/v1/commitment", "", &commitment))
 	body := fmt.Sprintf(`{"request_id":%q,"relation":"sibling","channel":"portal","proofs":[],"valid_from":%q,"payer":%s,

@@ -46,10 +46,10 @@ func (f *federation) followMySQLGuide(replacements ...string) {
 	}
 	f.database.MySQL = "root@unix(" + f.path("core", "db.sock") + ")/region"
 	payer, child := f.beijing.payer, f.beijing.child
-	// The check of the books needs the two opening balances. A production system has no traces of gateway core check.
+	// The check of the books needs the first balance. A production system has no traces of gateway core check.
 	must(f.t, mysqltest.Exec(f.t.Context(), f.database.MySQL, fmt.Sprintf(`DELETE FROM flow; DELETE FROM insured;
-		ALTER TABLE insured ADD opened DECIMAL(16,2), ADD year_balc DECIMAL(16,2);
-		INSERT INTO insured VALUES (1, '%s', '%s', '310', '1', 5000, 5000, 5000), (2, '%s', '%s', '390', '1', 0, 0, 0)`,
+		ALTER TABLE insured ADD opened DECIMAL(16,2); `+insertInsured+`
+		(1, '%s', '%s', '310', '1', 5000, 5000, 5000), (2, '%s', '%s', '390', '1', 0, 0, 0)`,
 		payer.number, payer.name, child.number, child.name)))
 	f.recreateGatewayTables()
 }

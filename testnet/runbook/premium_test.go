@@ -55,7 +55,8 @@ func (f *federation) applyPremium(amount string, yearsAhead int) {
 	if now.Month() >= time.June {
 		year++
 	}
-	f.run("", fmt.Sprintf(`gateway rules show 110000 | sed -e 's/^effective_from:.*/effective_from: %s/' \
+	f.run("", fmt.Sprintf(`gateway rules show 110000 | `+renameSamples+` | sed \
+		-e 's/^effective_from:.*/effective_from: %s/' \
 		-e 's/{amount:.*/{amount: "%s", insured_year: %d, season_from: "06-01", season_to: "05-31"}/' > premium.yaml`,
 		day, amount, year))
 	f.importAs(f.beijing, f.beijing.nodes[0], "gateway rules apply premium.yaml")

@@ -150,7 +150,8 @@ func (r *province) localize(text string) string {
 }
 
 func (r *province) insertFamily() string {
-	return fmt.Sprintf("INSERT INTO insured VALUES (1, '%s', '%s', '310', '1', 5000), (2, '%s', '%s', '390', '1', 0)",
+	return fmt.Sprintf("INSERT INTO insured (psn_no, certno, psn_name, insutype, stas, balc, year_balc) VALUES "+
+		"(1, '%s', '%s', '310', '1', 5000, 5000), (2, '%s', '%s', '390', '1', 0, 0)",
 		r.payer.number, r.payer.name, r.child.number, r.child.name)
 }
 
@@ -293,7 +294,7 @@ func (c *country) setUp(r *province, connect func(*province)) {
 	c.step(r, first, institutions.command("--dry-run"))
 	must(c.t, os.MkdirAll(c.path("backup", r.code), 0o700))
 	must(c.t, os.MkdirAll(c.path("safe"), 0o700))
-	create := []string{c.describeRegion(), c.example("region create")}
+	create := []string{withSample(c.t, c.describeRegion(), r.payer), c.example("region create")}
 	if r.core.Connection() == "" { // An HTTP core system has no tables of the gateway.
 		create[0] = fill(c.t, create[0], "core_owner: owner.connection   # only with SQL\n", "")
 	}

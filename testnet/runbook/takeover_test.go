@@ -21,7 +21,7 @@ func (f *federation) importBindings() string {
 	r := f.beijing
 	f.importPeople(f.shanghai, "张海燕,310105195112103577,390,1,\n")
 	// The check of the books begins with the balances after the release of the wallet.
-	must(f.t, mysqltest.Exec(f.t.Context(), f.database.MySQL, `INSERT INTO insured VALUES
+	must(f.t, mysqltest.Exec(f.t.Context(), f.database.MySQL, insertInsured+`
 		(11, '110105199412083943', '张国庆', '310', '1', 5000, 5000, 5000),
 		(12, '110106199802027767', '刘晓东', '310', '1', 0, 300, 300), (13, '110106194807300563', '刘丽', '390', '1', 0, 0, 0);
 		CREATE TABLE old_wallet (psn_no BIGINT, remainder DECIMAL(16,2), released INT);

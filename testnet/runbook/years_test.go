@@ -17,6 +17,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"gongji/adapters"
 	"gongji/adapters/mysql/mysqltest"
 	"gongji/gateway/client"
 	"gongji/testnet/cores"
@@ -412,6 +413,18 @@ func (c *country) stopRenewing() {
 		!bytes.Contains([]byte(readFile(c.t, "../../deploy/monitoring/alerts.yaml")),
 			[]byte("(gongji_directory_seconds_left and gongji_directory_version > 0) < 60 * 86400")) {
 		c.t.Errorf("the alert's rule does not match %s", left)
+	}
+}
+
+// advance also does the agencies' carry-over, because their core systems have the real clock.
+func (c *country) advance(by time.Duration) {
+	c.t.Helper()
+	before := adapters.BusinessYear(c.now())
+	c.network.advance(by)
+	if year := adapters.BusinessYear(c.now()); year > before {
+		for _, r := range c.regions() {
+			c.carryOver(r.core, year)
+		}
 	}
 }
 

@@ -35,6 +35,26 @@ func (r Row) number(field, column string, needed bool) (int64, error) {
 	return n, nil
 }
 
+// ListFields implements adapters.FieldLister.
+func (c *Core) ListFields(ctx context.Context) ([]string, error) {
+	if c.outside != nil {
+		return nil, adapters.ErrUnsupported
+	}
+	var columns []string
+	err := c.runRead(ctx, TxLookup, func(t *tx) error {
+		var failed error
+		columns, failed = t.ReadColumns(ctx)
+		return failed
+	})
+	return columns, err
+}
+
+// estimateOpening returns the balance without the year's credits, as far as they are known. taken is the money that
+// open holds have taken out of the account.
+func (f coreAccount) estimateOpening(year int, taken int64) int64 {
+	return max(f.Balance+taken-f.InYear(year).Credited, 0)
+}
+
 // queuePerson finds an account and checks the name.
 func (t *tx) queuePerson(ctx context.Context, p adapters.Person) pending[coreAccount] {
 	reads := []PendingRows{t.QueueStatement(ctx, FieldAccount, p.Number, p.IDType)}

@@ -60,6 +60,8 @@ type Region interface {
 	// ReadBalance returns the rows that Take or Give would return, but without moving money. It returns none if the
 	// statement cannot be run in that way.
 	ReadBalance(ctx context.Context, field string, args ...any) ([]Row, error)
+	// ReadColumns returns the columns of the statement for FieldAccount.
+	ReadColumns(ctx context.Context) ([]string, error)
 	// MatchEncoded reports whether a stored name, which does not match as UTF-8, matches in the region's encoding.
 	MatchEncoded(stored string, matches func(string) bool) (bool, error)
 	// Check returns what is wrong with the server, the adapter's tables and the region's statements. It runs everything

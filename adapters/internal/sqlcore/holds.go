@@ -50,8 +50,13 @@ func (c *Core) Person(ctx context.Context, p adapters.Person) (adapters.Account,
 	if err = cmp.Or(err, refused); err != nil {
 		return adapters.Account{}, err
 	}
-	if f.Year == 0 && s.year == adapters.YearOf(ctx, time.Now()) {
-		f.Year, f.Opening, f.Provisional = s.year, s.opening, true
+	switch year := adapters.YearOf(ctx, time.Now()); {
+	case f.Year >= year && (!f.Provisional || c.outside != nil): // The core system has stated a figure.
+	case s.year == year:
+		f.Account = f.InYear(year)
+		f.Opening = s.opening
+	case f.Year >= year:
+		f.Opening = f.estimateOpening(year, s.taken)
 	}
 	f.Balance = max(f.Balance, 0) + s.taken // an overdrawn account has nothing to share
 	f.Held += s.held
@@ -161,7 +166,7 @@ func (t *tx) placeHold(
 	}
 	h.State, h.Held = adapters.HoldOpen, min(h.asked, f.Balance-least)
 	if year := adapters.YearOf(ctx, time.Now()); s.year != year {
-		s.year, s.opening = year, f.Balance+s.taken
+		s.year, s.opening = year, f.estimateOpening(year, s.taken)
 	}
 	s.balance = f.Balance + s.taken
 	if t.c.outside == nil {

@@ -96,6 +96,7 @@ func listUnpinnedActions() []action {
 		{"bindUnderNewNumber", 0, 2, (*swarm).bindUnderNewNumber},
 		{"settleShortfall", 0, 1, (*swarm).settleShortfall},
 		{"settleFailedRefund", 0, 2, (*swarm).settleFailedRefund},
+		{"withholdOpenings", 0, 2, (*swarm).withholdOpenings},
 	}
 }
 

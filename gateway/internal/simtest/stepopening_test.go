@@ -1,12 +1,15 @@
 package simtest_test
 
-// This file has the agency enter a wrong opening balance, and correct it some steps later.
+// This file has the agency enter a wrong opening balance, and correct it some steps later. A core system may
+// also withhold its opening balances.
 
 import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"slices"
 
+	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
 )
@@ -48,4 +51,34 @@ func (s *swarm) sendOpening(c *citizen, opening string) (string, error) {
 		return "", cmp.Or(err, errNoEffect)
 	}
 	return old, err
+}
+
+// withholdOpenings moves money while a core system has published no opening balances. It has an effect if a bill is
+// declined for that.
+func (s *swarm) withholdOpenings() error {
+	fits := func(g *binding) bool {
+		return g.isLive() && !g.isWallet && g.payer.isHealthy() && g.payer.home.core != nil
+	}
+	return withOne(s, s.bindings, fits, func(g *binding) error {
+		home, began := g.payer.home, currentDay()
+		home.core.WithholdOpenings(true)
+		defer home.core.WithholdOpenings(false)
+		b := s.newBillUnder(g, 1+s.dice.Int64N(100_00))
+		if err := s.sendForBill(b, "", b.form); err != nil {
+			return err
+		}
+		hasPaid := slices.ContainsFunc(b.last.Legs, func(l client.Leg) bool {
+			return l.Status == "placed" || l.Status == "captured"
+		})
+		if hasPaid && home.rules.RequiresOpening(began) && home.rules.RequiresOpening(currentDay()) {
+			return fmt.Errorf("R-47 grant %s has paid %s without an opening balance", g.id(), b.form.Bill.ID)
+		}
+		if err := s.stir(s.createTopUp, s.confirmPayment, s.createRefund); err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(b.last.Declines, func(d client.Decline) bool { return d.Code == "core_unavailable" }) {
+			return errNoEffect
+		}
+		return nil
+	})
 }

@@ -8,12 +8,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"log/slog"
 	"slices"
 	"strings"
 
-	"github.com/prometheus/client_golang/prometheus"
-
+	"gongji/adapters"
 	"gongji/crypto"
 	"gongji/crypto/hsm"
 	"gongji/crypto/keyfile"
@@ -93,6 +91,7 @@ func (k *Check) Run(ctx context.Context, p *cli.Program) error {
 	c.CheckKafka(ctx)
 	c.Report("rules", c.CheckRules())
 	c.Report("core", c.CheckCore(ctx))
+	c.checkRegion(ctx)
 	c.CheckBackup(ctx, conf.Backup.Target, conf.Backup.S3File)
 	c.CheckBackup(ctx, conf.Backup.SecondTarget, conf.Backup.SecondS3File)
 	c.Report("clock", c.checkClock())
@@ -316,11 +315,7 @@ func (c *Checker) CheckRules() finding.Finding {
 		en = "Set rules_file (rules in region.yaml) to the region's current rules (docs/rules.md), and test them with " +
 			"gateway rules check."
 	)
-	read, from := rulebook.LoadBuiltIn, c.conf.Region
-	if c.conf.RulesFile != "" {
-		read, from = rulebook.ReadEarlierFile, c.conf.RulesFile
-	}
-	switch r, err := read(from); {
+	switch r, err := c.readRules(); {
 	case err != nil:
 		return finding.Fail("there are no initial rules", "没有可用的规则").Show(err).Fix(en, zh)
 	case r.Region != c.conf.Region:
@@ -328,7 +323,7 @@ func (c *Checker) CheckRules() finding.Finding {
 	case r.EffectiveFrom.String() > c.p.ChinaDay(0):
 		return finding.Fail("the rules are not in force yet", "规则尚未生效").Show(r.EffectiveFrom).Fix(en, zh)
 	case slices.ContainsFunc(r.Premiums, func(p policy.Premium) bool { return p.InsuredYear == 0 }):
-		return finding.Fail("the rules state a premium without its year", "规则中的保费未注明年度").Show(from).Fix(
+		return finding.Fail("the rules state a premium without its year", "规则中的保费未注明年度").Show(c.conf.RulesFile).Fix(
 			"Add insured_year to each premium. If the region has already run, also run gateway rules apply.",
 			"请为每种保费加上 insured_year。已运行的统筹区还须执行 gateway rules apply。")
 	case rulebook.IsSample(r):
@@ -338,22 +333,24 @@ func (c *Checker) CheckRules() finding.Finding {
 			en+" If the region has already run, also run gateway rules apply.",
 			zh+"已运行的统筹区还须执行 gateway rules apply。")
 	}
-	return finding.Pass("valid", "规则有效").Show(from)
+	return finding.Pass("the initial rules are valid. After the first start, only gateway rules apply changes the rules",
+		"初始规则有效。首次启动后，只能用 gateway rules apply 更改规则")
 }
 
 // CheckCore checks the core system, or the people file of a region that has none.
 func (c *Checker) CheckCore(ctx context.Context) finding.Finding {
-	system, closer, err := core.Open(ctx, c.conf, core.Deps{
-		Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry(),
+	var state wire.Core
+	err := c.WithCore(ctx, func(system adapters.Core) error {
+		state = admin.ProbeCore(ctx, c.conf.Adapter, system, nil)
+		return nil
 	})
 	if errors.Is(err, core.ErrNone) {
 		return checkPeopleFile(c.conf.Adapter.PeopleFile)
 	}
 	if err != nil {
-		return fitness.JudgeCore(wire.Core{}).Show(err)
+		return fitness.JudgeCore(state).Show(err)
 	}
-	defer func() { _ = closer.Close() }() // it was only asked
-	return fitness.JudgeCore(admin.ProbeCore(ctx, c.conf.Adapter, system, nil))
+	return fitness.JudgeCore(state)
 }
 
 func checkPeopleFile(file string) finding.Finding {

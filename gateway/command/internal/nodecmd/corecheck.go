@@ -66,10 +66,6 @@ func (k *coreCheck) Run(ctx context.Context, p *cli.Program) error {
 	p.Warn("其中一项需等待 %s / one check waits for %s\n", k.Delay, k.Delay)
 	report, err := corecheck.Run(ctx, system, corecheck.Options{
 		People: people, Core: c.Adapter.Kind, Clock: p.Now, Delay: k.Delay, Attempts: checkAttempts, Pause: checkPause,
-		ShowBalance: func(yuan string) {
-			p.Warn("测试账户余额为 %[1]s 元，请与核心系统核对 / the test account has %[1]s yuan; compare that with the core system\n",
-				yuan)
-		},
 		Progress: func(number, of int, promise corecheck.Text, v corecheck.Verdict) {
 			if v != "" {
 				p.Warn("%2d/%d %-12s %s\n", number, of, v, p.Err.SayBoth(admin.Words(promise)))

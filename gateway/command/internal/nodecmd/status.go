@@ -231,11 +231,16 @@ func (s *statusPrinter) reportFindings() {
 }
 
 func (s *statusPrinter) reportFinding(f admin.Finding) {
+	f.Failed = f.Failed && (f.Step != admin.StepMoney || !s.ignoreMoney)
+	s.Report(cli.DropControls(f.Step), convertFinding(f))
+}
+
+func convertFinding(f admin.Finding) finding.Finding {
 	out := finding.Warn(cli.DropControls(f.What.EN), cli.DropControls(f.What.ZH))
-	if f.Failed && (f.Step != admin.StepMoney || !s.ignoreMoney) {
+	if f.Failed {
 		out.Verdict = finding.Failed
 	}
-	s.Report(cli.DropControls(f.Step), out.Show(f.Seen).Fix(cli.DropControls(f.Fix.EN), cli.DropControls(f.Fix.ZH)))
+	return out.Show(f.Seen).Fix(cli.DropControls(f.Fix.EN), cli.DropControls(f.Fix.ZH))
 }
 
 func (s *statusPrinter) judgeLeader() finding.Finding {

@@ -245,8 +245,10 @@ func (r *newRegion) checkSystems(ctx context.Context) error {
 				"未能创建网关的表：请核对 core 和 core_owner"))
 		}
 	}
-	c.Report("core", c.CheckCore(ctx))
-	return c.Outcome()
+	if c.Report("core", c.CheckCore(ctx)); !c.HasFailed() && conf.Adapter.Kind != config.AdapterEmbedded {
+		err = r.checkCore(ctx, c)
+	}
+	return cmp.Or(err, c.Outcome())
 }
 
 // makeSecrets completes the draft. It reuses every key of an earlier run, so that the plan stays the same.

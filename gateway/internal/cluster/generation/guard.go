@@ -166,6 +166,23 @@ func (p Place) findTraces(ctx context.Context) (adapters.Generation, bool, error
 	return g, used, err
 }
 
+// ClaimCore reserves a core system for a new region, and reports false if it already serves one. A region that
+// discards its history may keep its system.
+//
+// A region that has not started yet has left no history. So the claim is the release of a hold that does not exist:
+// it moves no money, and every core system rejects the same reference for another hold as a conflict.
+func ClaimCore(ctx context.Context, core adapters.Core, region string, discardsHistory bool) (bool, error) {
+	const ref = adapters.CheckRefPrefix + "region"
+	if _, used, err := CorePlace(core).findTraces(ctx); err != nil || used && !discardsHistory {
+		return false, err
+	}
+	err := core.Release(ctx, adapters.Call{Ref: ref}, ref+"-"+region)
+	if reason := adapters.ReasonOf(err); reason != "" {
+		return reason != adapters.ReasonConflict, nil
+	}
+	return err == nil, err
+}
+
 // hasGatewayHold reports whether a core system has an open hold that does not come from `gateway core check`.
 func hasGatewayHold(ctx context.Context, core adapters.Core) (bool, error) {
 	found := errors.New("found")

@@ -27,6 +27,7 @@ import (
 const (
 	pagesPerSecond = 50
 	askEvery       = 200 * time.Millisecond
+	askCoreEvery   = 10 * time.Second
 )
 
 // Deps are what an Upgrader works with.
@@ -36,6 +37,9 @@ type Deps struct {
 	Ask    func(ctx context.Context) map[string]int // what each member announces; 0: it does not respond
 	Config config.Upgrade
 	Logger *slog.Logger
+	// IsCoreReady reports whether the core system gives what the newest version requires, so that it declines no bill
+	// that is paid now. It is nil in a region without an external core system.
+	IsCoreReady func(ctx context.Context) bool
 }
 
 // Upgrader is one node's part in an upgrade. Safe for concurrent use.
@@ -44,6 +48,8 @@ type Upgrader struct {
 
 	mu      sync.Mutex
 	waiting []string // members that keep the version from rising
+
+	coreAskedAt time.Time // when IsCoreReady has last said no; zero unless this node leads and waits for that
 }
 
 // New makes an upgrader, and starts nothing.
@@ -81,7 +87,7 @@ func (u *Upgrader) Run(ctx context.Context) error {
 			if err = u.checkStart(ctx, announced); err != nil {
 				return err
 			}
-			target = u.chooseVersion(announced)
+			target = u.awaitCore(ctx, u.chooseVersion(announced), lead.Leader)
 		}
 		if target > 0 && lead.Leader {
 			u.proposePage(ctx, target)
@@ -148,14 +154,53 @@ func (u *Upgrader) chooseVersion(announced map[string]int) int {
 	return agreed
 }
 
+// awaitCore lowers the version that the members agree to while the core system is not ready for it. A region behind
+// the gate gets a version at which it serves, because only then can it ask. A new region has no bills to protect.
+func (u *Upgrader) awaitCore(ctx context.Context, agreed int, leads bool) int {
+	if agreed <= ledger.FormatServed || u.IsCoreReady == nil || !leads {
+		u.setCoreAskedAt(time.Time{})
+		return agreed
+	}
+	if !isOpen(u.Ledger) {
+		if isBlank, _ := leader.ReadOwnState(u.Log, u.Ledger, ledger.View.IsBlank); isBlank {
+			return agreed
+		}
+		return ledger.FormatServed
+	}
+	if time.Since(u.coreAskedAt) < askCoreEvery { // Only this goroutine writes it.
+		return 0
+	}
+	if u.IsCoreReady(ctx) {
+		return agreed
+	}
+	u.setCoreAskedAt(time.Now())
+	return 0
+}
+
+func (u *Upgrader) setCoreAskedAt(at time.Time) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.coreAskedAt = at
+}
+
+func (u *Upgrader) waitsForCore() bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return !u.coreAskedAt.IsZero()
+}
+
 func (u *Upgrader) nameWaiting() string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return strings.Join(u.waiting, ", ")
 }
 
-// ListWarnings names the members that the upgrade of a serving region waits for.
+// ListWarnings says what the upgrade of a serving region waits for.
 func (u *Upgrader) ListWarnings() []string {
+	if u.waitsForCore() && u.Version() < ledger.FormatNewest {
+		return []string{"the upgrade finishes when the core system returns this year's opening balances: see gateway " +
+			"status / 核心系统返回本年度的年初余额后，升级才会完成：见 gateway status"}
+	}
 	waiting := u.nameWaiting()
 	if waiting == "" || !isOpen(u.Ledger) || u.Version() == ledger.FormatNewest {
 		return nil

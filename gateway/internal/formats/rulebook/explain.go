@@ -178,6 +178,8 @@ func (d Decision) explainRefusal(e *Explanation) {
 	case string(code.PurposeNotOpen):
 		e.addSentence("%s had not enabled the purpose %s for payments in %s.", "当时%[1]s未对在%[3]s的“%[2]s”开放。",
 			safeText(d.Region), describePurpose(d.Purpose), safeText(d.VisitRegion))
+	case string(code.CoreUnavailable):
+		e.addSentence("The core system had not published the year's opening balance.", "核心系统当时尚未提供本年度的年初余额。")
 	case string(code.GrantNotActive):
 		e.addSentence("The grant could not be used on that day. It was suspended, revoked, ended, or outside its "+
 			"validity period.",

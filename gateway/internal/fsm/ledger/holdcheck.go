@@ -33,6 +33,9 @@ func JudgeHold(
 	if err != nil {
 		return v, code.Of(err)
 	}
+	if h.InCore && v.Provisional && !g.HasReserve() && !in.ReplaysBefore(FormatResults) && rules.RequiresOpening(day) {
+		return v, code.CoreUnavailable // The quota would be a guess.
+	}
 	v.setDecision(gatherLimitFacts(h, g, f, rules, in.Format, used))
 	if v.Given <= 0 {
 		return v, v.LimitedBy

@@ -91,6 +91,9 @@ func (v View) Quota(
 	}
 	if refusal := policy.CheckPayer(policy.Scheme(facts.Scheme), policy.InsuredStatus(facts.Status)); refusal != nil {
 		out.Refused = code.Of(refusal)
+	} else if v.book == nil && out.Facts.Provisional && !in.ReplaysBefore(FormatResults) &&
+		out.Rules.RequiresOpening(date.Of(now)) {
+		out.Refused = code.CoreUnavailable
 	}
 	var failed error
 	used := v.readUses(&failed)
@@ -117,7 +120,7 @@ func (v View) Quota(
 		switch {
 		case !g.Usable(date.Of(now)):
 			q.Available, q.LimitedBy = 0, code.GrantNotActive
-		case out.Refused != "":
+		case out.Refused != "" && (out.Refused != code.CoreUnavailable || !g.HasReserve()):
 			q.Available, q.LimitedBy = 0, out.Refused
 		case !out.Rules.AllowsRelation(g.Terms.Relation):
 			q.Available, q.LimitedBy = 0, code.RelationNotAllowed

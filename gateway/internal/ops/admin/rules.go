@@ -5,6 +5,7 @@ package admin
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -18,6 +19,7 @@ import (
 	"gongji/gateway/internal/formats/rulebook"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/finding"
 )
 
 const rulesType = "application/yaml"
@@ -116,7 +118,28 @@ func (s *Server) setRules(w http.ResponseWriter, r *http.Request) (any, error) {
 	if s.Config.Operators.ApproveImports && slices.ContainsFunc(s.Ledger.InForce().Rules.Versions(), isStored) {
 		return admin.RulesChange{EffectiveFrom: rules.EffectiveFrom.String(), Unchanged: true}, nil
 	}
+	if err = s.requireOpenings(r.Context(), &rules); err != nil {
+		return nil, err
+	}
 	return s.proposeRules(r, rules.EffectiveFrom, c, s.foreseeRules(&rules))
+}
+
+// requireOpenings rejects rules whose quotas the core system cannot support. While it is unavailable, a region that
+// already depends on opening balances can still change its rules.
+func (s *Server) requireOpenings(ctx context.Context, next *policy.Rules) error {
+	if !next.UsesOpening() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	today, err := date.Of(s.Now()), s.Exchange.CheckOpenings(ctx)
+	if current, none := s.Ledger.InForce().Rules.At(today); err != nil && none == nil && !current.UsesOpening() {
+		return refuse(code.CoreUnavailable)
+	}
+	if f := s.Exchange.Openings().Judge(next, today); f.Verdict == finding.Failed {
+		return refuseWith(code.WrongState, "These rules cannot be used, because "+f.EN+". "+f.FixEN, f.ZH+"，无法使用该规则。"+f.FixZH)
+	}
+	return nil
 }
 
 // foreseeRules returns the commonest reasons for which the log would reject a version.

@@ -289,7 +289,7 @@ func (t *term) callForHold(ctx context.Context, h *ledger.HoldRecord, who person
 // askPerson reads the payer's account, so that the region's rules can be checked before the hold is placed. The core
 // system may know the payer's identity document in another form (see coreforms.go). The hold then uses that form.
 func (t *term) askPerson(ctx context.Context, who person.Person) (ledger.Facts, error) {
-	account, err := t.s.Core.Person(ctx, ledger.CorePerson(who))
+	account, err := t.s.lookUpAccount(ctx, who)
 	if err == nil {
 		return ledger.FactsOf(account, true), nil
 	}

@@ -116,6 +116,7 @@ type Exchange struct {
 	settled center.Memory
 
 	failedHolds failedHolds
+	openings    seenOpenings
 
 	term atomic.Pointer[term] // nil on a node that does not lead
 }

@@ -90,7 +90,7 @@ func (s *Exchange) coreFacts(ctx context.Context, who person.Person) (ledger.Fac
 	defer cancel()
 	var a adapters.Account
 	if err == nil {
-		a, err = s.Core.Person(s.withYear(ctx), ledger.CorePerson(who))
+		a, err = s.lookUpAccount(s.withYear(ctx), who)
 		s.doubtIfUnanswered(ctx, err)
 	}
 	s.Metrics.countCoreCall(ctx, err)

@@ -31,6 +31,12 @@ func checkReserve(
 	if err != nil {
 		return err
 	}
+	if limit > 0 && x.Config.Book == nil && !x.ReplaysBefore(ledger.FormatResults) && rules.RequiresOpening(x.Today()) &&
+		told.Account().InYear(x.BenefitYear(x.Now)).Provisional {
+		return code.RefuseWith(code.CoreUnavailable, "",
+			"The region's core system has not published this year's opening balance of the account. Try again later.",
+			"参保地核心业务系统尚未提供该账户本年度的年初余额，请稍后再试。")
+	}
 	facts.Amount = limit
 	d := policy.Decide(facts)
 	switch {

@@ -1,0 +1,65 @@
+package setupcmd
+
+// This file makes sure that a new region has its own core system, and reads the right amounts from it.
+
+import (
+	"cmp"
+	"context"
+
+	"gongji/adapters"
+	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/command/internal/nodecmd"
+	"gongji/gateway/config"
+	"gongji/gateway/corecheck"
+	"gongji/gateway/internal/cluster/generation"
+	"gongji/gateway/internal/domain/person"
+)
+
+func (r *newRegion) checkCore(ctx context.Context, c *nodecmd.Checker) error {
+	return c.WithCore(ctx, func(system adapters.Core) error { return r.checkAccounts(ctx, c, system) })
+}
+
+// checkAccounts claims the core system last, so that a wrong one stays free for its own region.
+func (r *newRegion) checkAccounts(ctx context.Context, c *nodecmd.Checker, system adapters.Core) error {
+	sample := r.CoreSample
+	if sample.IDNumber == "" || sample.Name == "" {
+		return cli.RefuseWith("set core_sample to one employee's id_number, name and balance: see docs/operations/setup.md",
+			"请在 core_sample 中填写任一职工的 id_number、name 和 balance：见 docs/operations/setup.md")
+	}
+	a, err := system.Person(ctx,
+		adapters.Person{IDType: person.IDTypeResident, Number: sample.IDNumber, Name: sample.Name})
+	if adapters.ReasonOf(err) != "" {
+		return cli.RefuseWith("the core system in %[1]s does not know the person in core_sample: check that it is the "+
+			"system of region %[2]s, and check the person's number and name",
+			"%[1]s 指向的核心系统中没有 core_sample 所填的人员：请确认它是统筹区 %[2]s 的系统，并核对该人员的证件号码和姓名",
+			r.nameCore(), r.conf.Region)
+	}
+	if err != nil {
+		return err
+	}
+	if err = corecheck.CompareBalance(a, sample.Balance); err != nil {
+		return cli.RefusedErrorf("core_sample: %w", err)
+	}
+	if err = c.CheckOpenings(ctx, system, &a); err != nil || c.HasFailed() {
+		return err
+	}
+	startsAgain := len(r.invitation.Replaces) > 0 || r.invitation.DiscardsHistory
+	if isOwn, failed := generation.ClaimCore(ctx, system, r.conf.Region, startsAgain); !isOwn {
+		return cmp.Or(failed, cli.RefuseWith("the core system in %[1]s already serves a region: name the system of "+
+			"region %[2]s there. If this region has run before, use gateway region restore",
+			"%[1]s 指向的核心系统已被某个统筹区使用：请改为统筹区 %[2]s 自己的系统。如果本统筹区曾经运行过，请执行 gateway region restore",
+			r.nameCore(), r.conf.Region))
+	}
+	return nil
+}
+
+// nameCore returns the file that has the core system's address.
+func (r *newRegion) nameCore() string {
+	switch a := r.conf.Adapter; a.Kind {
+	case config.AdapterPostgres:
+		return a.Postgres.ConnectionFile
+	case config.AdapterMySQL:
+		return a.MySQL.ConnectionFile
+	}
+	return r.Core
+}

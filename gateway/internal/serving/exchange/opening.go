@@ -1,0 +1,73 @@
+package exchange
+
+// This file notices a core system that does not return the year's opening balances.
+
+import (
+	"context"
+	"sync"
+
+	"gongji/adapters"
+	"gongji/gateway/internal/cluster/fitness"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// seenOpenings remembers the last account that had no opening balance, until a look-up finds one for it.
+type seenOpenings struct {
+	fitness.Openings
+
+	mu    sync.Mutex
+	owner person.Person
+}
+
+// lookUpAccount is Core.Person, and notes the opening balance of an account that may pay.
+func (s *Exchange) lookUpAccount(ctx context.Context, who person.Person) (adapters.Account, error) {
+	a, err := s.Core.Person(ctx, ledger.CorePerson(who))
+	mayPay := policy.CheckPayer(policy.Scheme(a.Scheme), policy.InsuredStatus(a.Status)) == nil
+	seen := &s.openings
+	seen.mu.Lock()
+	defer seen.mu.Unlock()
+	switch {
+	case err == nil && mayPay && a.InYear(adapters.YearOf(ctx, s.Now())).Provisional:
+		seen.Account, seen.owner = new(a), who
+	case seen.Account != nil && (err == nil || isRefusal(err)) && seen.owner.Equal(who):
+		seen.Account, seen.owner = nil, person.Person{}
+	}
+	return a, err
+}
+
+// Openings returns what this node has seen, and makes no call.
+func (s *Exchange) Openings() fitness.Openings {
+	s.openings.mu.Lock()
+	defer s.openings.mu.Unlock()
+	return s.openings.Openings
+}
+
+// CheckOpenings renews Openings. It looks up the remembered account, and then one payer.
+func (s *Exchange) CheckOpenings(ctx context.Context) error {
+	if s.Core == nil {
+		return nil
+	}
+	fields, err := fitness.ListFields(ctx, s.Core)
+	if err != nil {
+		return err
+	}
+	s.openings.mu.Lock()
+	s.openings.Fields = fields
+	owner := s.openings.owner
+	s.openings.mu.Unlock()
+	if owner.IDType != "" {
+		_, _, _ = s.coreFacts(ctx, owner) // After an error, the account stays remembered.
+	}
+	sample, err := leader.ReadOwnState(s.Log, s.Ledger, s.samplePeople)
+	for _, sealed := range sample {
+		var f personFinding
+		f, err = s.findInCore(ctx, sealed)
+		if f.standing.Known && policy.CheckPayer(f.standing.Scheme, f.standing.Status) == nil {
+			break
+		}
+	}
+	return err
+}
