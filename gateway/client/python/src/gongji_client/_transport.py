@@ -52,7 +52,7 @@ class Transport:
         attempt: float,
         patience: float,
         *,
-        allow_plaintext: bool,
+        allow_plaintext: bool = False,
     ) -> None:
         self._nodes = list(dict.fromkeys(node.rstrip("/") for node in nodes))
         urls = [urlsplit(node) for node in self._nodes]
