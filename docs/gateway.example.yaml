@@ -230,7 +230,6 @@ operators:                  # Access to the admin API, and the enrollment of ope
   ca_file: ""               # The SM2 root and intermediate CAs of operators' tokens. If empty, only keys are checked.
   crl_file: ""              # The revocation lists of those CAs. If empty, revocations are not checked.
   require_certificates: false # If true, operators without a token can neither enroll nor log in.
-  approve_imports: false    # If true, imported people, institutions and rules need two operators. This is recommended.
 
 admin_tls:                  # TLS 1.3 for the admin API. If empty, it uses plain HTTP on loopback.
   cert_file: ""             # The server's certificate.

@@ -28,7 +28,7 @@ func TestAnswersAreAppliedAndSaved(t *testing.T) {
 	spending := replace(entryList, "划入", "本人支出")
 	for _, c := range [][3]string{
 		{replace(entryList, "划入", "利息"), "\nnonsense\n1\n", "credit: 2, 300.75"},
-		{widen(spending, "refd_setl_flag", "0", "1") + "合计,,,,300.75\n", "skip\n", "spend: 1, 100.50"},
+		{widen(spending, "refd_setl_flag", "0", "1") + "合计,,,,300.75\n", "skip\nread\n", "spend: 1, 100.50"},
 		{widen(entryList, "状态", "", "作废") + "合计,,,,100.50\n", "skip\n", "未处理的行: 3"},
 		{widen(entryList, "备注", "", "陈试二已作废"), "skip\n", "credit: 1, 100.50"},
 		{widen(entryList, "实划金额", "100.50", "1"), "amount\n", "credit: 2, 101.50"},

@@ -4,19 +4,21 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
 
-const grantList = "共济人姓名,共济人证件号码,使用人姓名,使用人证件号码,亲属关系,生效日期,承诺书编号\n" +
-	"林试一,350102198001010011,欧阳试三,350102201501010039,子女,2026-03-01,G-1\n" +
-	"陈试二,350102198102020024,欧阳试三,350102201501010039,子女,2026-03-01,G-2\n"
+const grantList = "共济人姓名,共济人证件号码,使用人姓名,使用人证件号码,亲属关系,生效日期,承诺书编号,单笔限额,本年已用\n" +
+	"林试一,350102198001010011,欧阳试三,350102201501010039,子女,2026-03-01,G-1,500,0\n" +
+	"陈试二,350102198102020024,欧阳试三,350102201501010039,子女,2026-03-01,G-2,500,0\n"
 
 // R-38: every kind of file shows its titles and the values of its unused columns, and no identity.
 func TestSkippedContentIsShown(t *testing.T) {
 	t.Parallel()
 	for _, list := range []string{personList, entryList, placeList, eventList, grantList} {
-		out, err := checkOfficeText(t, "明细（数据截至2026-06-30）\n"+widen(list, "批次,来源", "甲,", "乙,")+"制表人：欧试四\n")
+		text := "明细（数据截至2026-06-30）\n" + widen(list, "批次,来源", "甲,", "乙,") + "制表人：欧试四\n"
+		out, err := checkOfficeText(t, text, "--ignore-column", "批次")
 		for _, want := range []string{
 			`[1] "明细（数据截至2026-06-30）"`, `[5] "制表人：欧**"`, `批次: "甲" ×1, "乙" ×1`, "来源: <empty> ×2",
 		} {
@@ -28,7 +30,7 @@ func TestSkippedContentIsShown(t *testing.T) {
 	saved := filepath.Join(t.TempDir(), "mapping.yaml")
 	text := "注：欧阳试三（350102 20150101 0039）的家庭\n" + widen(grantList, "经办人,JHR,备注,出生,电话,住址,其他",
 		"欧试四,黄试五,同陈试二,1980-01-01,13800000000,鼓楼试路,E1234567", "欧试四,阿依·试丽,由王试六代办,1981-02-02,,,\x1b[2J")
-	out, err := checkOfficeText(t, text, "--save-mapping", saved)
+	out, err := answerOfficeText(t.Context(), t, text, strings.NewReader("read\n"), "--save-mapping", saved)
 	kept, _ := os.ReadFile(saved)
 	for _, secret := range []string{"试", "1980", "20150101", "138000", "1234567", "\x1b"} {
 		if err != nil || strings.Contains(strings.ReplaceAll(out, saved, "")+string(kept), secret) {
@@ -43,14 +45,17 @@ func TestSkippedContentIsShown(t *testing.T) {
 // R-38: a column with many values is listed without them, and is not remembered.
 func TestManyValuesAreNotListed(t *testing.T) {
 	t.Parallel()
-	text, saved := []byte(entryHead+",网点\n"), filepath.Join(t.TempDir(), "mapping.yaml")
+	text, saved := []byte(entryHead+",柜组\n"), filepath.Join(t.TempDir(), "mapping.yaml")
 	for i := range 13 {
 		text = fmt.Appendf(text, "%d%s,第%[1]d网点\n", i, entryOne)
 	}
 	out, err := checkOfficeText(t, string(text), "--save-mapping", saved)
-	if kept, _ := os.ReadFile(saved); err != nil || !strings.Contains(out, "[F] 网点: …") ||
+	if kept, _ := os.ReadFile(saved); err != nil || !strings.Contains(out, "[F] 柜组: …") ||
 		strings.Contains(string(kept), "seen") {
 		t.Errorf("%s%s", out, kept)
+	}
+	if out, err = checkOfficeText(t, widen(entryList, "柜组", "甲", "乙"), "--mapping", saved); err != nil {
+		t.Errorf("a shorter file: %s", out)
 	}
 }
 
@@ -60,8 +65,8 @@ func TestOnlyDoubtsRaiseQuestions(t *testing.T) {
 	const contradicts = "the heading contradicts"
 	kindless := replace(entryList, "业务类型,", "", "划入,", "")
 	for _, c := range [][3]string{
-		{widen(entryList, "是否跨省,是否跨省结算,跨省标志,线上", "是,否,1,Y", "否,,0,N"), "", ""},
-		{widen(personList, "是否激活医保码,卡状态", "是,已激活", "否,已激活"), "", ""},
+		{widen(entryList, "是否跨省,是否跨省结算,跨省标志,线上", "是,否,1,Y", "否,,0,N"), "", "I 线上; decide"},
+		{widen(personList, "是否激活医保码,卡状态", "是,已激活", "否,已激活"), "", "F 是否激活医保码, G 卡状态"},
 		{widen(entryList, "状态", "S", "F"), "", `"s"`},
 		{widen(entryList, "状态", "S", ""), "", `"s"`},
 		{widen(entryList, "状态", "冻结", "冻结"), "", "冻结"},
@@ -75,8 +80,8 @@ func TestOnlyDoubtsRaiseQuestions(t *testing.T) {
 		{replace(entryList, "金额", "划入金额", "2,划入", "2,"), "--kind=spend", contradicts},
 		{replace(placeList, "机构名称,机构类型", "医院名称", ",医院,", ","), "--kind=pharmacy", contradicts},
 		{widen(eventList, "死亡日期", "2020-01-01", "2020-01-02"), "--kind=moved_out", contradicts},
-		{widen(grantList, "本年已用（截至2026年6月30日）", "1", "2"), "--as-of=2026-06-30", ""},
-		{widen(grantList, "本年已用（截至2026年6月30日）", "1", "2"), "--as-of=2026-07-31", contradicts},
+		{replace(grantList, "本年已用", "本年已用（截至2026年6月30日）"), "--as-of=2026-06-30", ""},
+		{replace(grantList, "本年已用", "本年已用（截至2026年6月30日）"), "--as-of=2026-07-31", contradicts},
 	} {
 		out, err := checkOfficeText(t, c[0], strings.Fields(c[1])...)
 		if (err == nil) != (c[2] == "") || !strings.Contains(out, c[2]) || strings.Contains(out, "invalid") {
@@ -91,7 +96,8 @@ func TestNewValueStopsAnUnattendedImport(t *testing.T) {
 	text := widen(entryList, "序号,支付方式,结算类别,来源,时间,基数,经办人,借贷标志,状态",
 		"1,本人账户,正式结算,,2026-01-05,50.00,王试,贷,S", "2,本人账户,正式结算,,2026-01-05,60.00,王试,贷,S")
 	saved := filepath.Join(t.TempDir(), "mapping.yaml")
-	if out, err := checkOfficeText(t, text, "--save-mapping", saved); err != nil {
+	typed := strings.NewReader("read\n")
+	if out, err := answerOfficeText(t.Context(), t, text, typed, "--save-mapping", saved); err != nil {
 		t.Fatal(out)
 	}
 	next := replace(text, ",2,", ",3,", "01-05", "01-06", "60.00", "70.00", "王试", "李试")
@@ -124,8 +130,12 @@ func TestNewValueStopsAnUnattendedImport(t *testing.T) {
 	kept, _ := os.ReadFile(saved)
 	older, _, _ := strings.Cut(string(kept), "seen:")
 	out, err := checkOfficeText(t, replace(shared, ",S", ",成功"), "--mapping", writeFile(t, "older.yaml", older))
-	if err != nil {
+	if err == nil || !strings.Contains(out, "which rows count: G 支付方式; ") {
 		t.Errorf("a mapping without seen values: %s", out)
+	}
+	older = regexp.MustCompile(`(?m)^  (结算类别|状态): read\n`).ReplaceAllString(string(kept), "")
+	if out, err = checkOfficeText(t, text, "--mapping", writeFile(t, "older.yaml", older)); err != nil {
+		t.Errorf("a mapping that has only seen the values: %s", out)
 	}
 }
 

@@ -272,8 +272,6 @@ type Operators struct {
 	CRLFile string `yaml:"crl_file"`
 	// RequireCertificates rejects operators who have no token.
 	RequireCertificates bool `yaml:"require_certificates"`
-	// ApproveImports requires a second operator for imports of people and institutions, and for changes of the rules.
-	ApproveImports bool `yaml:"approve_imports"`
 }
 
 // Default is what a field has when the file leaves it out. It is not valid by itself: the file must say which node it

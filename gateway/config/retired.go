@@ -14,7 +14,8 @@ import (
 )
 
 // retiredKeys lists each key with the values for which today's behavior is the same or stricter, and with the upgrade
-// step. A key without a value is always harmless. A key inside a list cannot be named here.
+// step. A nil list accepts every value. A key without a value is always harmless. A key inside a list cannot be named
+// here.
 var retiredKeys = []struct {
 	key      string
 	harmless []string
@@ -23,6 +24,10 @@ var retiredKeys = []struct {
 	{"admin_tls.min_tls", []string{"", "1.2", "1.3"}, bilingual.Text{
 		EN: "remove the key, because the admin listener always requires TLS 1.3",
 		ZH: "管理端口始终要求 TLS 1.3，请删除此项",
+	}},
+	{"operators.approve_imports", nil, bilingual.Text{
+		EN: "remove the key once all nodes are upgraded, because imports always need two operators",
+		ZH: "导入始终须由两名操作员办理，所有节点升级后请删除此项",
 	}},
 }
 
@@ -42,7 +47,8 @@ func dropRetired(k *koanf.Koanf) []Retired {
 	for _, r := range retiredKeys {
 		if path := strings.ReplaceAll(r.key, ".", keyDelimiter); k.Exists(path) {
 			value := k.Get(path)
-			found = append(found, Retired{r.key, r.step, value == nil || slices.Contains(r.harmless, fmt.Sprint(value))})
+			isHarmless := value == nil || r.harmless == nil || slices.Contains(r.harmless, fmt.Sprint(value))
+			found = append(found, Retired{r.key, r.step, isHarmless})
 			k.Delete(path)
 		}
 	}

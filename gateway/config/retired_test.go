@@ -42,6 +42,21 @@ func TestRetiredKeys(t *testing.T) {
 	}
 }
 
+// TestApproveImportsIsRetired: a node starts with either value, because dual control is always on.
+func TestApproveImportsIsRetired(t *testing.T) {
+	t.Parallel()
+	for _, value := range []string{"true", "false"} {
+		path := filepath.Join(t.TempDir(), "gateway.yaml")
+		text := strings.Replace(readFile(t, sample), "\n\nadmin_tls:", "\n  approve_imports: "+value+"\n\nadmin_tls:", 1)
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if c, err := config.Load(path); err != nil || len(c.ListRetired()) != 1 {
+			t.Errorf("%s: %v, %v", value, c.ListRetired(), err)
+		}
+	}
+}
+
 func namesStep(err error) bool {
 	text := bilingual.Describe(err)
 	return errors.Is(err, config.ErrInvalid) && strings.Contains(text.EN, ": admin_tls.min_tls: ") &&

@@ -107,8 +107,6 @@ func (c Config) Validate() error {
 		"is required with operators.crl_file or operators.require_certificates")
 	p.check(!c.Operators.None || c.Operators.CAFile == "", "operators.ca_file",
 		"has no effect with operators.none: remove one of them")
-	p.check(!c.Operators.None || !c.Operators.ApproveImports, "operators.approve_imports",
-		"has no effect with operators.none: remove one of them")
 	c.Backup.validate(&p)
 	c.Backup.validateOffload(&p, c.DataDir)
 	c.Retention.validate(&p)

@@ -77,7 +77,7 @@ func TestOneApprovalCoversACorrectedFile(t *testing.T) {
 	for i := range 110 {
 		old = append(old, newInsured(shanghai, 10+i, "郑一", "1000.00"))
 	}
-	d, day := newImportDesk(t, false, old...), findLastingDay().String()
+	d, day := newImportDesk(t, old...), findLastingDay().String()
 	const correct = "grants import FILE --correct --reason early"
 	first, final := old.export(day, false), old.export(day, true)
 	d.approvePrinted(d.run("grants import FILE", first, command.ErrWaits, "waits"), "count 1100, in wallets ¥11000.00")

@@ -32,7 +32,7 @@ func newFamilyDesk(t *testing.T) *family {
 	for i := range 3 {
 		kin = append(kin, newInsured(shanghai, 10+i, "郑一", "1000.00"))
 	}
-	return &family{newImportDesk(t, false, kin...), kin, findLastingDay().String()}
+	return &family{newImportDesk(t, kin...), kin, findLastingDay().String()}
 }
 
 // file has one row for each relative, with its status, annual_limit, wallet_left and used_year.
@@ -60,7 +60,7 @@ func TestLargeApprovalEndsWithAnotherCorrection(t *testing.T) {
 	for i := range 110 {
 		old = append(old, newInsured(shanghai, 10+i, "郑一", "1000.00"))
 	}
-	d, day := newImportDesk(t, false, old...), findLastingDay().String()
+	d, day := newImportDesk(t, old...), findLastingDay().String()
 	d.importApproved(old.export(day, false))
 	final := strings.Replace(old.export(day, true), ",19.00,", ",9000.00,", 1)
 	d.approvePrinted(d.run(correctFile, final, command.ErrWaits, "waits"), "has rejected 1 rows")
@@ -156,7 +156,7 @@ func TestCorrectionUnderAnOlderLeader(t *testing.T) {
 func TestOldApprovalReinstatesNobody(t *testing.T) {
 	t.Parallel()
 	a, b := newInsured(shanghai, 10, "郑一", "1000.00"), newInsured(shanghai, 11, "郑一", "1000.00")
-	d := newImportDesk(t, true, a, b)
+	d := newImportDesk(t, a, b)
 	const line, head = "people import FILE", "name,id_number,scheme,status,balance\n"
 	first := head + "郑一," + a.IDNumber + ",390,1,0.00\n郑一," + b.IDNumber + ",310,1,1000.00\n"
 	d.approvePrinted(d.run(line, first, command.ErrWaits, "waits"), "other changes of the scheme: 1")

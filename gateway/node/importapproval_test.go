@@ -30,11 +30,10 @@ type importDesk struct {
 	url    string
 }
 
-func newImportDesk(t *testing.T, approves bool, others ...config.Person) *importDesk {
+func newImportDesk(t *testing.T, others ...config.Person) *importDesk {
 	t.Helper()
 	f := newTestbed(t, shanghai)
 	nodes := f.newNodes(shanghai, 1, append(others, newInsured(shanghai, 1, "郑一", "100.00"))...)
-	nodes[0].cfg.Operators.ApproveImports = approves
 	d := &importDesk{testNode: nodes[0], t: t, people: f.startWithStaff(nodes, "li", "wang", "audrey")}
 	d.url = d.serveAdmin()
 	until(t, "the newest effects version", func() bool {
@@ -98,31 +97,34 @@ func findListDigest(out string) string {
 	return strings.Fields(rest)[0]
 }
 
-// TestImportsOfOneOperator: without the setting, an import works as before. The audit log has its sum and
-// digest, and the status names the setting without failing.
-func TestImportsOfOneOperator(t *testing.T) {
-	t.Parallel()
-	d, rich := newImportDesk(t, false), newInsured(shanghai, 7, "郑七", "9000000.00")
-	out := d.run("people import FILE", listPerson(rich), nil, "imported 1 persons")
-	if !d.hasAccount(rich) || d.findImportLines(findListDigest(out)) != 1 {
-		t.Error("the account or its audit line is missing")
-	}
-	d.awaitStatus(d.people["li"], 0, "one operator can import balances, rules and institutions")
-}
-
-// TestImportsOfTwoOperators: with operators.approve_imports, one operator can import no balance, rules or
+// TestImportsOfTwoOperators: with the default settings, one operator can import no balance, rules or
 // institution, also not through the admin API and not under the approval of something else.
 func TestImportsOfTwoOperators(t *testing.T) {
 	t.Parallel()
-	d := newImportDesk(t, true)
+	d := newImportDesk(t)
 	d.importBalances()
 	d.importStatus()
 	d.importInstitutions()
 	d.importRules()
-	status := d.want(d.people["li"], http.MethodGet, "/admin/v1/status?core=ask", "", http.StatusOK)
-	if strings.Contains(string(status), "approve_imports") {
-		t.Errorf("%s", status)
+}
+
+// TestImportSaysWhatHappens: the preview of a complete list counts its removals, and the approval does not claim
+// to have imported it.
+func TestImportSaysWhatHappens(t *testing.T) {
+	t.Parallel()
+	const head, line = "code,name,kind,purposes\n", "institutions import FILE --replace"
+	const first, second = head + "H1,甲医院,医院,门诊\nH2,乙医院,医院,门诊\n", head + "H3,丙医院,医院,门诊\n"
+	d := newImportDesk(t)
+	d.approvePrinted(d.run(line, first, command.ErrWaits, "nothing is imported yet"))
+	d.run(line, first, nil, "the import is complete")
+	out := d.run(line, second, command.ErrWaits, "删除: 2")
+	if strings.Contains(out, "删除: 0") {
+		t.Errorf("two entries are removed:\n%s", out)
 	}
+	d.people["li"], d.people["wang"] = d.people["wang"], d.people["li"]
+	act := approvalPattern.FindStringSubmatch(out)
+	d.run("acts approve "+act[1]+" --digest "+act[2], "", nil, "approved, but nothing is imported until")
+	d.run("institutions list", "", nil, "2 in the table")
 }
 
 func (d *importDesk) importBalances() {

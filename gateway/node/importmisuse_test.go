@@ -19,7 +19,7 @@ import (
 // may be opened with it.
 func TestApprovalOfGrantsAdmitsNoPeople(t *testing.T) {
 	t.Parallel()
-	d, stranger := newImportDesk(t, true), newInsured(shanghai, 7, "郑七", "0.00")
+	d, stranger := newImportDesk(t), newInsured(shanghai, 7, "郑七", "0.00")
 	body, err := json.Marshal(config.People{People: []config.Person{stranger}})
 	digest := emm.New().Sum(body)
 	parts, failed := json.Marshal(admin.GrantImport{
@@ -42,7 +42,7 @@ func TestApprovedInstitutionsAreThoseShown(t *testing.T) {
 	t.Parallel()
 	const head, line = "code,name,kind,purposes,action\n", "institutions import FILE"
 	const first, second = "H1,甲医院,医院,门诊,新增\n", "H2,乙医院,医院,门诊,新增\n"
-	d := newImportDesk(t, true)
+	d := newImportDesk(t)
 	importList := func(rows string) {
 		d.approvePrinted(d.run(line, head+rows, command.ErrWaits, "waits"))
 		d.run(line, head+rows, nil, "")

@@ -12,8 +12,8 @@ import (
 	"gongji/gateway/command"
 )
 
-// TestInstitutionsImport (R-14): operators import a list, daily changes and a complete list, and read the table. An
-// import that is rejected changes nothing.
+// TestInstitutionsImport (R-14, R-47): operators import a list, daily changes and a complete list, and read the table.
+// An import that is rejected changes nothing, and a removal that would not stop the payments is rejected.
 func TestInstitutionsImport(t *testing.T) {
 	t.Parallel()
 	f := newTestbed(t, shanghai)
@@ -45,10 +45,13 @@ func TestInstitutionsImport(t *testing.T) {
 		{"", "show H31000000001", "来源: rules"},
 		{"", "show H3", "Neither the table nor the rules"},
 		{"H1,甲医院,医院,住院,,变更\nH2,,,,,删除\n", "import", "变更: 1\nunchanged / 未变: 0\nremoved / 删除: 1"},
-		{"H31000000001,,,,,删除\n", "import", "the rules still designate"},
+		{"H1,,,,,删除\nH31000000001,,,,,删除\n", "import", "still designate H31000000001, so nothing was imported"},
 		{"H3,丙医院,医院,门诊,,\n", "import --replace --max-removals 0", "add --max-removals 1"},
 		{"", "show H1", "inpatient"},
 		{"H3,丙医院,医院,门诊,,\n", "import --replace", "删除: 1\ninstitutions in the table / 表内机构数: 1"},
+		{"H31000000001,丁医院,医院,门诊,2020-01-01,\n", "import", "the import is complete"},
+		{"H3,丙医院,医院,门诊,,\n", "import --replace", "still designate H31000000001"},
+		{"", "show H31000000001", "NOT valid today"},
 	} {
 		args := append(strings.Fields("institutions "+c.line), "--admin", listener.URL)
 		if c.rows != "" {
@@ -68,6 +71,7 @@ func TestInstitutionsImport(t *testing.T) {
 		`{"replace":true,"max_removals":9}`:           "at least one",
 		`{"put":[` + entry + `,"valid_from":"1.1"}]}`: "put[0].valid_from",
 		`{"put":[` + entry + `}],"remove":["H4"]}`:    "appears twice",
+		`{"remove":["H31000000001"]}`:                 "payments would continue",
 	} {
 		if status, got := post("/admin/v1/institutions", body); status < 400 || !strings.Contains(got, want) {
 			t.Errorf("%s: %d %s", body, status, got)

@@ -75,6 +75,6 @@ func (f *federation) changeOverToTokens() {
 			" tokens.jsonl", "(?s)certificate_revoked.*certificate_missing")
 	}
 
-	configure("operators:\n  file: operators.json\n  approve_imports: true\n")
+	configure("operators:\n  file: operators.json\n")
 	find(f.t, "not its certificate", f.retry(home, login))
 }

@@ -46,14 +46,10 @@ func upgradeFromRelease(t *testing.T) {
 // chooseSafeDefaults makes the stricter choices in an upgraded region. The status names each until then.
 func (f *federation) chooseSafeDefaults() {
 	bj := f.beijing
-	warnings := []string{"one operator can import", "any institution's name", "not known to be encrypted"}
+	warnings := []string{"any institution's name", "not known to be encrypted"}
 	status := "gateway status --lang en --ignore-money > status.txt || true; cat status.txt"
 	for _, warning := range warnings {
 		f.retry(bj.nodes[0].folder, status+fmt.Sprintf("; grep -q %q status.txt", warning))
-	}
-	f.addSettings("operators: {approve_imports: true}", bj.nodes...)
-	for _, n := range bj.nodes {
-		f.whileStopped(n, "")
 	}
 	f.logIn(bj, "chen", "lin")
 	f.byOfficers(fill(f.t, f.page("operators.md", "Register, list and revoke keys").command("register --request hospital"),

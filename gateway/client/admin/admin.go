@@ -111,6 +111,8 @@ type ActSummary struct {
 	More         int     `json:"more,omitempty"`    // items that are left out
 	Irreversible Words   `json:"irreversible"`      // what cannot be undone
 	Result       []Words `json:"result,omitempty"`  // after the approval, where items can be rejected one by one
+	// OnlyPermits means that the approval changes nothing, but lets the requester repeat the import.
+	OnlyPermits bool `json:"only_permits,omitempty"`
 }
 
 // Acts are those that wait, then those that are over.

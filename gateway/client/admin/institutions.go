@@ -44,7 +44,7 @@ type InstitutionChanges struct {
 	Total     int `json:"total"` // entries in the table afterwards
 	// Absent has the codes to remove that the table does not have.
 	Absent []string `json:"absent"`
-	// StillInRules has the codes to remove that the rules in force list. These institutions can still be paid.
+	// StillInRules has the codes to remove that present or future rules list. An import with any is rejected.
 	StillInRules []string `json:"still_in_rules"`
 	// Digest names the list. It is set if the import needs a second operator.
 	Digest string `json:"digest,omitempty"`

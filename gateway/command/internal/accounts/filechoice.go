@@ -166,12 +166,14 @@ func (c *FileChoice) readAndAsk(ctx context.Context, p *cli.Program, read FileRe
 	answered := map[[2]mapping.Decision]bool{}
 	for {
 		r, before := c.readOnce(p, read), len(answered)
+		isEarly := func(d doubt) bool { return !d.IsLast && !answered[d.Subject()] }
+		hasEarly := slices.ContainsFunc(r.doubts, isEarly)
 		for _, d := range r.doubts {
 			subject := d.Subject()
 			// An answer about the header or about a whole column can settle the questions that follow it.
 			column := c.decided.Columns[subject[0].Column]
 			isSettled := column != "" && column != r.layout.Columns[subject[0].Column] || r.err != nil && len(answered) > before
-			if p.Terminal == nil || answered[subject] || isSettled {
+			if p.Terminal == nil || answered[subject] || isSettled || d.IsLast && hasEarly {
 				continue
 			}
 			answer, err := askAbout(ctx, p, d)

@@ -77,12 +77,6 @@ func (i *grantsImport) Run(ctx context.Context, p *cli.Program) error {
 			return about, err
 		})
 	if err == nil {
-		if i.Correct {
-			list.Doubts.ForgetAbsent()
-		}
-		for _, doubt := range list.Doubts.List() {
-			tell(p, doubt)
-		}
 		err = i.checkTotals(p, &list.Totals)
 	}
 	switch {

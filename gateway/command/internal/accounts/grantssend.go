@@ -142,7 +142,8 @@ func (s *grantSender) awaitApproval(ctx context.Context, platform string, deadli
 }
 
 func printRunAgain(p *cli.Program) error {
-	return p.PrintPair("after the approval, run the same command again", "批准后请再次执行同一命令")
+	return p.PrintPair("nothing is imported yet: after the approval, run the same command again",
+		"尚未导入：批准后请再次执行同一命令")
 }
 
 func postRetrying[T any](ctx context.Context, s *grantSender, path string, document any) (T, error) {

@@ -59,25 +59,40 @@ func (i *InstitutionsImport) Run(ctx context.Context, p *cli.Program) error {
 	if i.DryRun {
 		return p.Print("all rows are valid, and nothing was imported (dry run) / 全部正确，未导入\n")
 	}
-	path, result := institutionsPath, p.Out.Text("the import is complete / 导入完成")
-	if i.Compare {
-		path, result = path+"/check", p.Out.Text("nothing was changed (--compare) / 仅比对，未做更改")
-	}
-	answer, err := i.RetryPost(ctx, p, path, request)
-	if errors.Is(err, cli.ErrWaits) {
-		return errors.Join(err, printRunAgain(p))
-	}
-	if errors.Is(err, cli.ErrRejected) {
+	if err = i.preview(ctx, p, request); err != nil {
 		return err
 	}
-	if err != nil {
+	if i.Compare {
+		return p.Print("nothing was changed (--compare) / 仅比对，未做更改\n")
+	}
+	switch _, err = i.RetryPost(ctx, p, institutionsPath, request); {
+	case errors.Is(err, cli.ErrWaits):
+		return errors.Join(err, printRunAgain(p))
+	case errors.Is(err, cli.ErrRejected):
+		return err
+	case err != nil:
 		return cli.Errorf("the import did not finish, and it is safe to repeat it / 导入未完成，可以重新提交: %w", err)
+	}
+	return p.Print("the import is complete / 导入完成\n")
+}
+
+// preview prints what the import would change. It fails if an institution would still be paid after its removal.
+func (i *InstitutionsImport) preview(ctx context.Context, p *cli.Program, request admin.InstitutionImport) error {
+	answer, err := i.RetryPost(ctx, p, institutionsPath+"/check", request)
+	if err != nil {
+		return err
 	}
 	var changes admin.InstitutionChanges
 	if err = json.Unmarshal(answer, &changes); err != nil {
 		return cli.Errorf("failed to read the node's response: %w", err)
 	}
-	return p.Print("%s%s\n", describeChanges(p.Out, &changes), result)
+	if len(changes.StillInRules) > 0 {
+		return cli.RefuseWith("the rules still designate %s, so nothing was imported: first remove the codes from the "+
+			"rules with gateway rules apply, or end them with valid_until instead",
+			"规则中仍列有 %s，未导入任何机构：请先用 gateway rules apply 从规则中删除，或改用 valid_until 终止",
+			strings.Join(changes.StillInRules, ", "))
+	}
+	return p.Print("%s", describeChanges(p.Out, &changes))
 }
 
 // ReadFile prints how the file was read and what it contains.
@@ -114,7 +129,11 @@ func (i *InstitutionsImport) ReadFile(ctx context.Context, p *cli.Program) (admi
 // printInstitutionSummary shows the first entries as they were understood, so that the user notices a misread column.
 func printInstitutionSummary(p *cli.Program, in *admin.InstitutionImport) error {
 	const shown = 5
-	text := p.Out.Sprintf("to add or update / 新增或变更: %d\nto remove / 删除: %d\n", len(in.Put), len(in.Remove))
+	removed := strconv.Itoa(len(in.Remove))
+	if in.Replace {
+		removed = p.Out.Text("all other institutions of the table / 表内其余所有机构")
+	}
+	text := p.Out.Sprintf("to add or update / 新增或变更: %d\nto remove / 删除: %s\n", len(in.Put), removed)
 	if len(in.Put) > 0 {
 		text += p.Out.Text("first rows / 前几行:\n") + formatInstitutions(p.Out, in.Put[:min(len(in.Put), shown)])
 	}
@@ -128,14 +147,10 @@ func describeChanges(v cli.Voice, c *admin.InstitutionChanges) string {
 	if c.Digest != "" {
 		text += v.Sprintf("digest of the list / 名单摘要: %s\n", c.Digest)
 	}
-	note := func(codes []string, what string) {
-		if len(codes) > 0 {
-			text += fmt.Sprintf("%s: %d (%s)\n", what, len(codes), strings.Join(codes[:min(len(codes), shown)], ", "))
-		}
+	if n := len(c.Absent); n > 0 {
+		text += fmt.Sprintf("%s: %d (%s)\n", v.Text("codes to remove that the table does not have / 表中没有的待删代码"),
+			n, strings.Join(c.Absent[:min(n, shown)], ", "))
 	}
-	note(c.Absent, v.Text("codes to remove that the table does not have / 表中没有的待删代码"))
-	note(c.StillInRules, v.Text("WARNING: the rules still designate these institutions, so remove them there too / "+
-		"注意：规则中仍列有这些机构，请同时从规则中删除"))
 	return text
 }
 

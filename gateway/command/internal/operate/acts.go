@@ -113,7 +113,11 @@ func (d *actDecision) Run(ctx context.Context, p *cli.Program, command *kong.Con
 	}
 	// The node rejects a closed request or another digest, and says why.
 	if command.Selected().Name == "approve" && a.State == "pending" && strings.EqualFold(a.Digest, d.Digest) {
-		if err = p.Confirm(ctx, "Approve this request, and carry it out?", "是否批准并执行该申请？"); err != nil {
+		en, zh := "Approve this request, and carry it out?", "是否批准并执行该申请？"
+		if a.Summary != nil && a.Summary.OnlyPermits {
+			en, zh = "Approve this import?", "是否批准该导入？"
+		}
+		if err = p.Confirm(ctx, en, zh); err != nil {
 			return err
 		}
 	}
@@ -141,12 +145,13 @@ func printDecision(p *cli.Program, a *admin.Act) error {
 		}
 		return cli.RefusedErrorf("the approved operation failed: %q", a.Result)
 	}
-	var result []admin.Words
-	if a.Summary != nil {
-		result = a.Summary.Result
+	v, summary := p.PeopleVoice(), cmp.Or(a.Summary, new(admin.ActSummary))
+	decision := cmp.Or(v.Text(decisionTexts[a.State]), a.State)
+	if a.State == "done" && summary.OnlyPermits {
+		decision = v.Text("approved, but nothing is imported until the requester runs the command again / " +
+			"已批准，但申请人再次执行该命令后才会导入")
 	}
-	rows := append([][]string{{a.ID + ": " + cmp.Or(p.PeopleVoice().Text(decisionTexts[a.State]), a.State)}},
-		p.PeopleVoice().ExplainWords("", result...)...)
+	rows := append([][]string{{a.ID + ": " + decision}}, v.ExplainWords("", summary.Result...)...)
 	var err error
 	if !usage.IsTerminal(p.Stdout) { // scripts read the result of the operation from this line
 		err = p.Print("%s: %s, status %d %q\n", a.ID, a.State, a.Status, a.Result)

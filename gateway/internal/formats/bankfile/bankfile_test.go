@@ -183,10 +183,12 @@ func TestRemarkColumns(t *testing.T) {
 func TestQuestionsAreData(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ text, answers, want string }{
-		{"日期,流水号,金额,标志\n20270105,A1,5.00,借\n20270105,A2,-1.00,借\n", "标志", "-5.00"},
+		{"日期,流水号,金额,标志\n20270105,A1,5.00,借\n20270105,A2,-1.00,借\n", "read 标志", "-5.00"},
 		{"日期,流水号,金额\n20270105,A1,5.00\n", "negative", "+5.00"},
 		{"日期,流水号,金额,收/支\n20270105,A1,-5.00,支出\n", "negative", "-5.00"},
 		{"日期,流水号,金额,借贷标志\n20270105,A1,5.00,1\n", "credit", "+5.00"},
+		{"日期,流水号,金额,办理\n20270105,A1,-5.00,待办\n", "read", "-5.00"},
+		{"日期,流水号,金额,办理,余额\n20270105,A1,-5.00,待办,1.00\n", "", "-5.00"},
 		{"哪天,流水号,金额,币种\n20270105,A1,-5.00,01\n", "哪天 CNY", "-5.00"},
 	} {
 		var m mapping.Mapping
@@ -205,18 +207,20 @@ func TestQuestionsAreData(t *testing.T) {
 	}
 }
 
-// TestMappingAllowsNewValues: no value of an unused column voids a row, even if an older mapping lists them.
+// TestMappingAllowsNewValues: beside a balance, no value of an unused column voids a row, even if an older
+// mapping lists them.
 func TestMappingAllowsNewValues(t *testing.T) {
 	t.Parallel()
-	const header = "交易日期,交易流水号,支出,收入,对方账号,交易渠道,交易类型,凭证种类,附言\n"
-	_, about, err := bankfile.Parse(t.Context(), []byte(header+"2027-01-02,A1,20.00,,6222,网银,转账,,货款\n"), mapping.Mapping{})
+	const header = "交易日期,交易流水号,支出,收入,对方账号,交易渠道,交易类型,凭证种类,附言,余额\n"
+	first := header + "2027-01-02,A1,20.00,,6222,网银,转账,,货款,80.00\n"
+	_, about, err := bankfile.Parse(t.Context(), []byte(first), mapping.Mapping{})
 	if err != nil || len(about.Mapping.Seen) > 0 {
 		t.Fatal(about.Mapping.Seen, err)
 	}
 	older := about.Mapping.Clone()
 	older.Seen = map[string][]string{"交易渠道": {"网银"}}
 	for _, m := range []mapping.Mapping{about.Mapping, older} {
-		if _, err = parse(t, header+"2027-01-03,A2,30.00,,6222,柜面,汇兑,支票,货款\n", m); err != nil {
+		if _, err = parse(t, header+"2027-01-03,A2,30.00,,6222,柜面,汇兑,支票,货款,50.00\n", m); err != nil {
 			t.Error(err)
 		}
 	}

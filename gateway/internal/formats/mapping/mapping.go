@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 
@@ -25,10 +24,11 @@ const FileMax = 256 << 10
 const (
 	Ignore   = "ignore"   // the column or note has no effect
 	ByValue  = "by_value" // each value of the column needs a decision
-	Read     = "read"     // the sheet is read, or the rows with the value are
+	Read     = "read"     // the sheet is read, or the rows with the value or with the column's seen values are
 	Skip     = "skip"     // the sheet is left out, or the rows with the value are
 	Empty    = "empty"    // the value counts as an empty cell
 	Negative = "negative" // money that leaves an account is written with a minus sign
+	Accept   = "accept"   // the assumption is right
 	Open     = "?"        // the operator has yet to decide
 )
 
@@ -41,6 +41,7 @@ const (
 	Outflow     = "outflow"
 	Values      = "values"
 	Notes       = "notes"
+	Assume      = "assume"
 	Seen        = "seen"
 )
 
@@ -60,6 +61,7 @@ type Mapping struct {
 	Outflow     string                       `yaml:"outflow,omitempty"`
 	Values      map[string]map[string]string `yaml:"values,omitempty"` // by heading
 	Notes       map[string]string            `yaml:"notes,omitempty"`
+	Assume      map[string]string            `yaml:"assume,omitempty"` // facts that the file does not state
 
 	// Seen has the values of unused columns, by heading. Unlike Values, it exempts no value from a check.
 	Seen map[string][]string `yaml:"seen,omitempty"`
@@ -87,6 +89,8 @@ func (m *Mapping) Apply(decisions ...Decision) {
 			m.Columns = with(m.Columns, d.Key, d.Value)
 		case Notes:
 			m.Notes = with(m.Notes, d.Key, d.Value)
+		case Assume:
+			m.Assume = with(m.Assume, d.Key, d.Value)
 		case Values:
 			m.Values = with(m.Values, d.Column, with(m.Values[d.Column], d.Key, d.Value))
 		case Seen:
@@ -128,6 +132,7 @@ func (m *Mapping) Decisions() []Decision {
 	add(Sheets, "", m.Sheets)
 	add(Columns, "", m.Columns)
 	add(Notes, "", m.Notes)
+	add(Assume, "", m.Assume)
 	for _, column := range lists.Keys(m.Values) {
 		add(Values, column, m.Values[column])
 	}
@@ -142,7 +147,14 @@ func (m *Mapping) Decisions() []Decision {
 // Settle rewrites the mapping of a file that has passed its checks, so that a node of any release reads that file
 // without a question.
 func (m *Mapping) Settle() {
-	maps.DeleteFunc(m.Columns, func(_, decision string) bool { return decision == ByValue })
+	for column, decision := range m.Columns {
+		switch {
+		case decision == Read && len(m.Values[column]) == 0:
+			m.Columns[column] = Ignore
+		case decision == Read, decision == ByValue:
+			delete(m.Columns, column)
+		}
+	}
 	for column := range m.Seen {
 		if len(m.Values[column]) == 0 && m.Columns[column] == "" {
 			m.Columns = with(m.Columns, column, Ignore)
@@ -202,7 +214,7 @@ func Parse(text []byte, command string) (Mapping, error) {
 }
 
 func (m *Mapping) check() error {
-	accepted := map[string][]string{Sheets: {Read, Skip}, Notes: {Ignore}, Outflow: {Negative}}
+	accepted := map[string][]string{Sheets: {Read, Skip}, Notes: {Ignore}, Outflow: {Negative}, Assume: {Accept}}
 	var err error
 	for _, d := range m.Decisions() {
 		if d.Value == Open || d.Section != Seen && strings.HasPrefix(d.Key, Open+" ") {
@@ -222,7 +234,11 @@ func (m *Mapping) Encode(questions []*Question) ([]byte, error) {
 	}
 	yamltext.Quote(&root)
 	for _, q := range questions {
-		annotate(&root, q.Proposal()[0].path(), "CHECK: "+q.listAnswers())
+		for i, d := range q.Proposal() {
+			if i == 0 || d.Value == Open {
+				annotate(&root, d.path(), "CHECK: "+q.listAnswers())
+			}
+		}
 	}
 	if !m.Reviewed {
 		annotate(&root, []string{"reviewed"}, "write true when you have checked this file / 核对后改为 true")

@@ -17,6 +17,7 @@ type Question struct {
 	Open     []Decision // what a proposal contains if no answer is likely; the first names the subject
 	Answers  []Answer
 	Proposed string // the word of the likely answer, if there is one
+	IsLast   bool   // the answer to another question may settle or change this one
 }
 
 // Answer is one way to settle a question.
@@ -34,10 +35,14 @@ func (q *Question) Subject() [2]Decision {
 	return [2]Decision{q.Open[0], q.Open[len(q.Open)-1]}
 }
 
-// Add adds an answer that gives the subject a value, and makes further decisions.
+// Add adds an answer that gives each open decision a value, and makes further decisions.
 func (q *Question) Add(value string, meaning bilingual.Text, further ...Decision) {
 	decisions := slices.Concat(q.Open, further)
-	decisions[0].Value = value
+	for i := range q.Open {
+		if decisions[i].Value == Open {
+			decisions[i].Value = value
+		}
+	}
 	q.Answers = append(q.Answers, Answer{value, meaning, decisions})
 }
 

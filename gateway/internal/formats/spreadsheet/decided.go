@@ -110,7 +110,7 @@ func (l *layout) applyMapping(m *mapping.Mapping) error {
 	if err := compareHeaders(m.Header, l.header()); err != nil {
 		return err
 	}
-	fields := []string{mapping.Ignore, mapping.ByValue}
+	fields := []string{mapping.Ignore, mapping.Read, mapping.ByValue}
 	for _, u := range l.used {
 		fields = append(fields, u.Name)
 	}
@@ -157,6 +157,7 @@ func (l *layout) applyTo(places map[string]int, key string, d mapping.Decision) 
 		return nil
 	}
 	c.byValue = c.byValue || d.Section == mapping.Columns && d.Value == mapping.ByValue
+	c.isAccepted = c.isAccepted || d.Section == mapping.Columns && d.Value == mapping.Read
 	if c.ignored = c.ignored || d.Section == mapping.Columns && d.Value == mapping.Ignore; c.ignored ||
 		d.Section == mapping.Columns {
 		return nil
@@ -247,6 +248,8 @@ func (t *Table) makeMapping() mapping.Mapping {
 			m.Apply(c.decide(mapping.Ignore))
 		case c.use != nil && !c.doubtful && len(c.use.again) == 0:
 			m.Apply(c.decide(c.use.Name))
+		case len(c.counted) > fewValues && t.mayHideMeaning(c): // A shorter file must raise no question.
+			m.Apply(c.decide(mapping.Read))
 		case c.hasListedValues():
 			keys := slices.Collect(maps.Keys(c.seen))
 			if c.filled < l.records && c.firstEmpty == 0 && c.values[emptyKey] == "" {

@@ -71,6 +71,8 @@ type column struct {
 	isTrait   bool             // the heading is not known to void rows, so yes and no only describe them
 	askStatus func() *RowError // about the first row's unknown status, which matters if another row differs
 
+	isAccepted bool // the mapping says that the rows count with the values that it has seen
+
 	echo struct{ equal, lower, firstLower int } // rows in which a number repeats the amount, or is lower
 
 	question *mapping.Question            // about the column

@@ -129,7 +129,7 @@ func (c *column) narrowRole(heading string) {
 
 // routineRemark is a remark that only names a period or an everyday transaction.
 var routineRemark = regexp.MustCompile(`^([0-9一二三四五六七八九十]+(年度?|月份?|季度)|[本当][月年]|月度|按月|个人|账户|个账|医保|单位|职工|` +
-	`在职|退休|缴费|划入|利息|本人|支出|消费|药店|购药|门诊|住院|正常|无)*$`)
+	`在职|退休|缴费|划入|利息|本人|支出|消费|药店|购药|门诊|住院|正常|无|[来往转]账)*$`)
 
 func (r Row) isRoutine(text string) bool {
 	word := normalize(text)

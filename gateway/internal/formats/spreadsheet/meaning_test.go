@@ -45,7 +45,7 @@ func TestRemarksAreRejectedOrQuoted(t *testing.T) {
 	t.Parallel()
 	cases := map[string]string{
 		creditWith("备注", "补发上月缓发部分"):                             readFive + `…"补发上月缓发部分", rows / 行: 2`,
-		creditWith("摘要", "林晓峰 350102198506140014 来电"):            readFive + `… 来电", rows / 行: 2`,
+		creditWith("摘要", "林晓峰 350102198506140014 来电"):            readFive + `… 来电", rows / 行: 2…ASKS`,
 		creditWith("备注", "问科长\nA2,"+mai+"5,问科长\nA3,"+mai+"5,利息"): "READ …\"问科长\", rows / 行: 2, 3\n",
 		creditWith("事由,原因", ",缓发"):                               "row 2, column F",
 		creditWith("备注", "\n注：A1 应为2.00元"):                       "row 3, column A…changes its amount",

@@ -248,6 +248,21 @@ func askNote(key string) *mapping.Question {
 	return q
 }
 
+// Assume returns a RowError that asks whether an assumption about some rows is right. It returns nil if there are no
+// such rows, or if the mapping accepts the assumption with that name.
+func (c Choice) Assume(name string, rows Rows, assumption, fix bilingual.Text) error {
+	if rows.Count == 0 || c.Mapping.Assume[name] == mapping.Accept {
+		return nil
+	}
+	q := newQuestion(bilingual.Format("Is that right?", "这样处理是否正确？"), mapping.Assume, "", name)
+	q.Add(mapping.Accept, bilingual.Format("yes: %s", "是：%s", assumption))
+	q.IsLast = true
+	return &RowError{
+		Row: rows.last, rows: rows, Reason: assumption, Question: q,
+		Fix: bilingual.Format("%s, or confirm this in a terminal or with a mapping", "%s，或在终端中、用映射加以确认", fix),
+	}
+}
+
 func askOutflow() *mapping.Question {
 	q := newQuestion(bilingual.Format("What does the minus sign mean?", "负号表示什么？"), mapping.Outflow, "", "")
 	q.Add(mapping.Negative, bilingual.Format(

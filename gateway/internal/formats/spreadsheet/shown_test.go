@@ -19,15 +19,21 @@ const (
 	mai = "买买提·吐尔逊,350103197911020034,"
 )
 
-// outcome describes how a file was read: "REJECTED" and the errors, or "READ", the rows and the summary.
+// outcome describes how a file was read: "REJECTED" and the errors, or "READ", the rows and the summary. If
+// the only errors are questions about unknown columns or assumptions, they follow "ASKS" at the end.
 func outcome(rows []string, about spreadsheet.About, refusals *spreadsheet.Refusals, err error) string {
+	asked := ""
 	for _, r := range refusals.Kept {
-		err = errors.Join(err, r)
+		if r.Question != nil && r.Question.IsLast {
+			asked += "ASKS " + r.Error()
+		} else {
+			err = errors.Join(err, r)
+		}
 	}
 	if err != nil {
 		return "REJECTED " + err.Error()
 	}
-	return "READ " + strings.Join(rows, "; ") + ".\n" + about.Summary()
+	return "READ " + strings.Join(rows, "; ") + ".\n" + about.Summary() + asked
 }
 
 // readPeople reads a list whose default scheme is 310 and default status 1.
@@ -57,7 +63,8 @@ func readEntries(path string) string {
 // file must be rejected.
 func expect(t *testing.T, name, got, want string) {
 	t.Helper()
-	good := strings.HasPrefix(got, "READ") == strings.HasPrefix(want, "READ")
+	good := strings.HasPrefix(got, "READ") == strings.HasPrefix(want, "READ") &&
+		strings.Contains(got, "ASKS") == strings.Contains(want, "ASKS")
 	for part := range strings.SplitSeq(want, "…") {
 		good = good && strings.Contains(got, part)
 	}
@@ -169,7 +176,7 @@ func TestOtherColumnsAreListedOrRejected(t *testing.T) {
 	})
 	expectAll(t, readPeople, map[string]string{
 		"姓名,证件号码,余额,参保状态,备注\n" + lin + "1,正常,已停保":         "row 2, column E…contradicts",
-		"姓名,证件号码,余额,参保状态,备注\n" + lin + "1,终止,死亡":          "READ 01 4 1.00.",
+		"姓名,证件号码,余额,参保状态,备注\n" + lin + "1,终止,死亡":          "READ 01 4 1.00.…ASKS",
 		"姓名,证件号码,余额,参保状态,状态\n" + lin + "1,暂停,暂停":          "READ 01 2 1.00.",
 		"姓名,证件号码,余额,医保类别\n" + lin + "1,居民医保":              "row 2, column D…contradicts",
 		"姓名,证件号码,余额,地址,户籍类型\n" + lin + "1,居民小区,城镇居民":      "READ 01 1 1.00.",
@@ -315,7 +322,7 @@ func TestWorkbookIsReadAsShown(t *testing.T) {
 		{format("D2", ";;;"), "row 2, column D…number format"},
 		{style("D2", &excelize.Style{NumFmt: 10}), "row 2, column D…number format"},
 		{style("D2", &excelize.Style{NumFmt: 31}), "row 2, column D…date"},
-		{style("D2", &excelize.Style{Font: &excelize.Font{Color: "FF0000"}}), read + "…按正数读取的行: 2"},
+		{style("D2", &excelize.Style{Font: &excelize.Font{Color: "FF0000"}}), read + "…按正数读取的行: 2…ASKS"},
 		{style("B3", &excelize.Style{Font: struck}), "row 3, column B…struck through"},
 		{func(f *excelize.File) error {
 			return f.SetCellRichText(sheet, "B3", []excelize.RichTextRun{{Text: "林"}, {Text: "峰", Font: struck}})
@@ -333,7 +340,7 @@ func TestWorkbookIsReadAsShown(t *testing.T) {
 		{merge("D2", "D3"), "row 3, column D…merged"},
 		{merge("C3", "D3"), "row 3, column D…merged"},
 		{set(sheet, "G3", "作废"), "row 3, column G…void"},
-		{set(sheet, "G3", "已通知"), read + "…G (no heading"},
+		{set(sheet, "G3", "已通知"), read + "…G (no heading…ASKS"},
 		{comment("张三:\n作废"), "row 2…void…comment"},
 		{comment("已电话确认"), read + "…批注（未使用）的行: 2"},
 		{func(f *excelize.File) error {

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"gongji/gateway/internal/formats/mapping"
+	"gongji/gateway/internal/support/lists"
 	"gongji/internal/bilingual"
 )
 
@@ -33,6 +34,7 @@ var changingNumber = regexp.MustCompile(
 type countedValue struct {
 	text, key string
 	rows      int
+	isPlain   bool // it needs no answer
 }
 
 // title is the text of a row outside the list.
@@ -78,7 +80,7 @@ func (c Cell) seenKey() string {
 
 // countValue counts a cell of an unused column, until the column has too many values. Dates count as one value, because
 // they may be dates of birth.
-func (c *column) countValue(cell Cell) {
+func (c *column) countValue(r Row, cell Cell) {
 	if len(c.counted) > fewValues {
 		return
 	}
@@ -88,7 +90,8 @@ func (c *column) countValue(cell Cell) {
 	}
 	at := slices.IndexFunc(c.counted, func(v countedValue) bool { return v.text == text })
 	if at < 0 {
-		at, c.counted = len(c.counted), append(c.counted, countedValue{text: strings.Clone(text), key: cell.seenKey()})
+		at = len(c.counted)
+		c.counted = append(c.counted, countedValue{text: strings.Clone(text), key: cell.seenKey(), isPlain: r.isPlain(cell)})
 	}
 	c.counted[at].rows++
 }
@@ -98,7 +101,7 @@ func (l *layout) listValues(c *column) []countedValue {
 	if c.use != nil || len(c.counted) > fewValues || c.heading == "" && !c.hasValues {
 		return nil
 	}
-	empty := countedValue{emptyKey, emptyKey, l.records}
+	empty := countedValue{text: emptyKey, key: emptyKey, rows: l.records}
 	for _, v := range c.counted {
 		empty.rows -= v.rows
 	}
@@ -161,29 +164,37 @@ func (t *Table) listSkipped() []string {
 		if c.use != nil || c.heading == "" && !c.hasValues {
 			continue
 		}
-		var values []string
-		for _, v := range l.listValues(c) {
-			if v.text != emptyKey && v.text != dateKey {
-				v.text = fmt.Sprintf("%q", l.maskValue(c, v.text))
-			}
-			values = append(values, fmt.Sprintf("%s ×%d", v.text, v.rows))
-		}
-		line := fmt.Sprintf("[%s] %s: %s", c.letters, l.mask(c.heading, printedMax), cmp.Or(strings.Join(values, ", "), "…"))
-		if len(values) > 1 {
-			lines = append(lines, line)
+		if len(l.listValues(c)) > 1 {
+			lines = append(lines, l.describeValues(c))
 		} else {
-			rest = append(rest, line)
+			rest = append(rest, l.describeValues(c))
 		}
 	}
 	return append(lines, rest...)
 }
 
-// ListForApproval returns Skipped and the rows that were left out, in at most so many bytes with their line ends.
+// describeValues returns the heading of an unused column and its counted values, with masked identities.
+func (l *layout) describeValues(c *column) string {
+	var values []string
+	for _, v := range l.listValues(c) {
+		if v.text != emptyKey && v.text != dateKey {
+			v.text = fmt.Sprintf("%q", l.maskValue(c, v.text))
+		}
+		values = append(values, fmt.Sprintf("%s ×%d", v.text, v.rows))
+	}
+	return fmt.Sprintf("[%s] %s: %s", c.letters, l.mask(c.heading, printedMax), cmp.Or(strings.Join(values, ", "), "…"))
+}
+
+// ListForApproval returns Skipped, the rows that were left out and the accepted assumptions, in at most so many bytes
+// with their line ends.
 func (a *About) ListForApproval(bytesMax int) []string {
 	const lastLineMax = 120 // bytes
 	lines := slices.Clone(a.Skipped)
 	if a.LeftOut.Count > 0 {
 		lines = slices.Insert(lines, 0, "rows LEFT OUT / 未处理的行: "+a.LeftOut.String())
+	}
+	if len(a.Mapping.Assume) > 0 {
+		lines = slices.Insert(lines, 0, "assumed / 已确认的假设: "+strings.Join(lists.Keys(a.Mapping.Assume), ", "))
 	}
 	for i, line := range lines {
 		if bytesMax -= len(line) + 1; bytesMax < lastLineMax {

@@ -19,12 +19,12 @@ func TestListForApprovalSaysWhatItOmits(t *testing.T) {
 	}
 }
 
-// A node of an older release rejects the key seen and the decision by_value.
+// A node of an older release rejects the key seen and the decisions by_value and read.
 func TestSettledMappingReadsTheSameRows(t *testing.T) {
 	t.Parallel()
 	text := creditWith("状态,来源", "S,甲\nA2,"+mai+"5,S,甲\nA3,"+mai+"5,S,乙\n")
 	file := bookentry.File{Path: saveFile(t, "day.csv", text), Kind: "credit"}
-	file.Mapping.Columns = map[string]string{"来源": "by_value"}
+	file.Mapping.Columns = map[string]string{"来源": "by_value", "状态": "read"}
 	file.Mapping.Values = map[string]map[string]string{"来源": {"甲": "read", "乙": "skip"}}
 	for range 2 {
 		var refusals spreadsheet.Refusals

@@ -279,7 +279,12 @@ func (t *Table) finish() {
 					"%s；如号码无误，请在其前面加半角单引号（'）", fixDigits())))
 		}
 	}
-	t.report(t.checkStatedUnits())
+	t.report(t.checkStatedUnits(), t.askUnknown())
+	if t.options.Frame == nil {
+		t.report(t.options.Assume("red_is_positive", t.about.Red,
+			bilingual.Format("the amounts in red are read as positive", "红色的金额按正数读取"),
+			bilingual.Format("write a reversal as its own kind of row", "请把冲正写成相应类型的记录")))
+	}
 }
 
 // Each opens a file, visits each of its rows, and closes it. What visit refuses of a row, and rows that cannot be read,

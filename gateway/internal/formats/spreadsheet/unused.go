@@ -153,7 +153,7 @@ func (t *Table) checkOtherCell(raw rawRow, r Row, c Cell, codes string, addsUp b
 	if c.Empty() && !c.Lost() {
 		return nil
 	}
-	column.countValue(c)
+	column.countValue(r, c)
 	column.filled++
 	switch {
 	case column.ignored, column.byValue, c.decision() != "":

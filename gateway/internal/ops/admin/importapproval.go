@@ -1,8 +1,8 @@
 package admin
 
-// This file has the dual control of operators.approve_imports. A version of the rules is small enough to be part of its
-// approval request. A list of people or institutions is not, so two operators approve its digest and totals, as they do
-// for grants. The list is then sent again.
+// This file has the dual control of imports, which only a node without operators lacks. A version of the rules is small
+// enough to be part of its approval request. A list of people or institutions is not, so two operators approve its
+// digest and totals, as they do for grants. The list is then sent again.
 
 import (
 	"context"

@@ -94,7 +94,7 @@ func (s *Server) importFirstInstitutions(ctx context.Context, list []admin.Insti
 		return err
 	}
 	var plan institutionPlan
-	plan.finish(wanted, s.rulesToday())
+	plan.finish(wanted, nil)
 	return s.putInstitutions(ctx, plan.put, ledger.InstitutionBatchMax)
 }
 

@@ -57,6 +57,12 @@ func (s *Server) importInstitutions(w http.ResponseWriter, q *http.Request) (any
 	if err != nil {
 		return nil, err
 	}
+	if len(plan.StillInRules) > 0 {
+		return nil, refuseInvalidf(
+			"The rules also list %s, so payments would continue. First remove the code from the rules, or end it with "+
+				"valid_until instead. Nothing was changed.",
+			"规则中也列有 %s，删除后仍可支付。请先从规则中删除，或改用 valid_until 终止。本次未做任何更改。", plan.StillInRules[0])
+	}
 	ctx, size := q.Context(), ledger.InstitutionBatchMax
 	if act, failed := s.requestInstitutions(ctx, &plan); act != nil || failed != nil {
 		return act, failed
@@ -75,7 +81,7 @@ func (s *Server) importInstitutions(w http.ResponseWriter, q *http.Request) (any
 
 // requestInstitutions returns the approval request that a plan waits for, or nil.
 func (s *Server) requestInstitutions(ctx context.Context, p *institutionPlan) (*admin.PendingAct, error) {
-	if !s.Config.Operators.ApproveImports || len(p.put)+len(p.remove) == 0 {
+	if s.Config.Operators.None || len(p.put)+len(p.remove) == 0 {
 		return nil, nil //nolint:nilnil // No approval is needed.
 	}
 	c := &ledger.ApproveImport{ID: ledger.ListInstitutions, Parts: []ledger.ImportPart{p.part}, List: &ledger.ImportedList{
@@ -148,8 +154,10 @@ func (s *Server) planInstitutions(w http.ResponseWriter, q *http.Request) (insti
 	if err != nil {
 		return plan, err
 	}
-	plan.finish(wanted, s.rulesToday())
-	if s.Config.Operators.ApproveImports { // Operators approve the changes, which also depend on the table.
+	from := s.rulesToday().EffectiveFrom
+	isPast := func(r policy.Rules) bool { return r.EffectiveFrom < from }
+	plan.finish(wanted, slices.DeleteFunc(s.Ledger.InForce().Rules.Versions(), isPast))
+	if !s.Config.Operators.None { // Operators approve the changes, which also depend on the table.
 		plan.part.Totals.Rows = len(plan.put) + len(plan.remove)
 		if plan.part.Fingerprint, err = s.fingerprintList([]any{plan.put, plan.remove}); err != nil {
 			return plan, err
@@ -218,7 +226,7 @@ func (p *institutionPlan) compare(stored, wanted *policy.Designation) {
 }
 
 // finish plans the entries that the table does not have, and completes the counts.
-func (p *institutionPlan) finish(unknown map[string]*policy.Designation, rules *policy.Rules) {
+func (p *institutionPlan) finish(unknown map[string]*policy.Designation, rules []policy.Rules) {
 	p.Absent, p.StillInRules = []string{}, []string{}
 	for _, id := range lists.Keys(unknown) {
 		d := unknown[id]
@@ -232,7 +240,11 @@ func (p *institutionPlan) finish(unknown map[string]*policy.Designation, rules *
 	}
 	slices.SortFunc(p.put, func(a, b ledger.InstitutionRecord) int { return strings.Compare(a.Code, b.Code) })
 	for _, id := range slices.Concat(p.remove, p.Absent) {
-		if _, listed := rules.Institution(id); listed {
+		hasCode := func(r policy.Rules) bool {
+			_, listed := r.Institution(id)
+			return listed
+		}
+		if slices.ContainsFunc(rules, hasCode) {
 			p.StillInRules = append(p.StillInRules, id)
 		}
 	}

@@ -88,7 +88,7 @@ func (s *Server) requestPeople(w http.ResponseWriter, q *http.Request) (any, err
 	c.ID = s.nameList(c.Parts...)
 	c.List.Digest = c.ID
 	out := admin.GrantImportState{ImportID: c.ID}
-	if s.Config.Operators.ApproveImports {
+	if !s.Config.Operators.None {
 		out.Act, err = s.requestList(q.Context(), admin.PeopleImportsPath, c)
 	}
 	return out, err
@@ -105,7 +105,7 @@ func (s *Server) admitPeople(q *http.Request, sent config.People, checked []list
 		return "", refuseInvalid("import_id must be the one that /admin/v1/people/imports has returned.",
 			"import_id 须为 /admin/v1/people/imports 返回的编号。")
 	}
-	if !s.Config.Operators.ApproveImports {
+	if s.Config.Operators.None {
 		return list, nil
 	}
 	approved, err := s.findImport(q.Context(), list)

@@ -115,7 +115,7 @@ func (s *Server) setRules(w http.ResponseWriter, r *http.Request) (any, error) {
 	}
 	c := &change{event: "rules_set", command: &ledger.SetRules{Rules: data}, request: doc}
 	isStored := func(v policy.Rules) bool { return bytes.Equal(versionOf(v, "").Rules, data) }
-	if s.Config.Operators.ApproveImports && slices.ContainsFunc(s.Ledger.InForce().Rules.Versions(), isStored) {
+	if !s.Config.Operators.None && slices.ContainsFunc(s.Ledger.InForce().Rules.Versions(), isStored) {
 		return admin.RulesChange{EffectiveFrom: rules.EffectiveFrom.String(), Unchanged: true}, nil
 	}
 	if err = s.requireOpenings(r.Context(), &rules); err != nil {
@@ -169,7 +169,7 @@ func (s *Server) withdrawRules(_ http.ResponseWriter, r *http.Request) (any, err
 // rejection is foreseen.
 func (s *Server) proposeRules(q *http.Request, from date.Date, c *change, foreseen state.Outcome) (any, error) {
 	c.object = from.String()
-	isNeeded := s.Config.Operators.ApproveImports
+	isNeeded := !s.Config.Operators.None
 	var err error
 	o := foreseen
 	if !isNeeded {

@@ -13,12 +13,20 @@ import (
 )
 
 func summarizeImport(c *ledger.ApproveImport) *admin.ActSummary {
+	var s *admin.ActSummary
 	switch {
 	case c.List != nil:
-		return summarizeList(c)
+		s = summarizeList(c)
 	case c.IsCorrection:
-		return summarizeGrantChanges(c)
+		s = summarizeGrantChanges(c)
+	default:
+		s = summarizeBindings(c)
 	}
+	s.OnlyPermits = true
+	return s
+}
+
+func summarizeBindings(c *ledger.ApproveImport) *admin.ActSummary {
 	t := c.SumParts()
 	s := newSummary(say("import an old system's bindings (count %d, in wallets ¥%s)", "导入原系统的绑定（%d 行，钱包余额合计 ¥%s）",
 		t.Rows, t.WalletLeft),

@@ -31,6 +31,7 @@ declare namespace api {
     more?: number;
     irreversible: Words;
     result?: Words[];
+    only_permits?: boolean;
   }
   interface AuditLine {
     number: number;

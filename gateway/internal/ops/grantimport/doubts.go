@@ -1,50 +1,61 @@
 package grantimport
 
-// This file lists the valid rows whose effect an operator may not expect.
+// This file asks about the facts that a file does not state, although they decide what relatives may spend.
 
 import (
-	"gongji/gateway/internal/domain/date"
+	"fmt"
+
+	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/internal/bilingual"
 )
 
-// Doubts are such rows, by cause.
-type Doubts struct {
-	restarted, earlier, unpaid, unlimited, dropped spreadsheet.Rows
+// doubts are the valid rows that need an assumption, by cause.
+type doubts struct {
+	usedYear, usedMonth, unlimited, walletLeft, unpaid, earlier spreadsheet.Rows
 }
 
-func (d *Doubts) note(r *spreadsheet.Row, b *binding, today date.Date) {
-	t, isOver := &b.Grant.Terms, b.IsOver(today)
-	lacks := func(name string) bool { return r.Cell(name).Column == "" }
+func (d *doubts) note(r *spreadsheet.Row, b *binding, f *File) {
+	t, isOpen := &b.Grant.Terms, !b.IsOver(f.Today)
+	isAbsent := func(name string) bool { return r.Cell(name).Column == "" }
+	// In a correction, an absent column keeps its imported values.
+	lacks := func(name string) bool { return isOpen && !f.Correct && isAbsent(name) }
 	for rows, applies := range map[*spreadsheet.Rows]bool{
-		&d.restarted: !isOver && (lacks("used_year") || t.MonthlyLimit > 0 && lacks("used_month")),
-		&d.earlier:   b.UsedYear > 0 && b.AsOf.Year() < today.Year(),
-		&d.unpaid:    !isOver && len(b.Mandates) > 0 && len(b.Origin.Paid) == 0,
-		&d.unlimited: !isOver && t.Limit+t.PerPaymentLimit+t.MonthlyLimit+t.AnnualLimit == 0 && lacks("annual_limit"),
-		&d.dropped:   isOver && t.Limit > 0,
+		&d.usedYear:   lacks("used_year"),
+		&d.usedMonth:  lacks("used_month") && t.MonthlyLimit > 0,
+		&d.unlimited:  lacks("annual_limit") && t.Funding == grant.FundingBalance && t.PerPaymentLimit+t.MonthlyLimit == 0,
+		&d.walletLeft: lacks("wallet_left") && t.Funding == grant.FundingVirtualLimit,
+		&d.earlier:    b.UsedYear > 0 && b.AsOf.Year() < f.Today.Year(),
 	} {
 		if applies {
 			rows.Add(r.Number)
 		}
 	}
-}
-
-// ForgetAbsent is for a correction, in which an absent column keeps its imported values.
-func (d *Doubts) ForgetAbsent() { d.restarted, d.unlimited = spreadsheet.Rows{}, spreadsheet.Rows{} }
-
-// List returns one sentence for each cause that some rows have.
-func (d *Doubts) List() []bilingual.Text {
-	var list []bilingual.Text
-	add := func(rows *spreadsheet.Rows, en, zh string) {
-		if rows.Count > 0 {
-			list = append(list, bilingual.Format("check rows %s: "+en, "请核对第%s行："+zh, rows.String()))
+	for _, m := range b.Mandates {
+		if isOpen && isAbsent(columnPrefix(m.Purpose)+"paid_year") {
+			d.unpaid.Add(r.Number)
 		}
 	}
-	add(&d.restarted, "the file lacks used_year or used_month, so their limits start again at zero",
-		"文件缺少本年已用或本月已用列，其限额将重新起算")
-	add(&d.earlier, "their used amounts belong to an earlier year, and do not count in this one", "其已用金额属于往年，不计入本年")
-	add(&d.unpaid, "their mandates have no paid year, and collect immediately during a season", "其代缴委托没有已缴年度，在缴费期内会立即代缴")
-	add(&d.unlimited, "they have no limit and no wallet, so only the region's rules limit them", "没有限额和钱包，只受统筹区规则限制")
-	add(&d.dropped, "they have ended, so their wallet remainders stay in the payers' accounts", "绑定已终止，其钱包余额留在共济人账户中")
-	return list
+}
+
+// ask adds a question for each assumption that the mapping does not accept.
+func (d *doubts) ask(f *File, refusals *spreadsheet.Refusals) {
+	for _, missing := range []struct {
+		column, en, zh string
+		rows           spreadsheet.Rows
+	}{
+		{"used_year", "the annual limits and quotas start again at zero", "年度限额和年度额度将重新起算", d.usedYear},
+		{"used_month", "the monthly limits start again at zero", "月度限额将重新起算", d.usedMonth},
+		{"annual_limit", "only the region's rules limit these bindings", "这些绑定只受统筹区规则限制", d.unlimited},
+		{"wallet_left", "the wallets are empty", "钱包余额为零", d.walletLeft},
+		{"paid_year", "the mandates collect immediately during a season", "代缴委托在缴费期内会立即代缴", d.unpaid},
+	} {
+		refusals.Add(f.Assume("no_"+missing.column, missing.rows,
+			bilingual.Format("the file has no %s, so %s", "文件缺少 %s 列，%s", missing.column,
+				bilingual.Text{EN: missing.en, ZH: missing.zh}),
+			bilingual.Format("add the column as docs/takeover.md describes", "请按 docs/takeover.zh-CN.md 添加该列")))
+	}
+	refusals.Add(f.Assume(fmt.Sprint("used_before_", f.Today.Year()), d.earlier,
+		bilingual.Format("the used amounts belong to an earlier year, and do not count in this one", "已用金额属于往年，不计入本年"),
+		bilingual.Format("correct --as-of or the column as_of", "请更正 --as-of 或统计截止日期列")))
 }

@@ -44,6 +44,8 @@ type fileReader struct {
 	seeds [2]maphash.Seed
 	rowOf map[digest]int // by a row's key, and by the two people of a binding that has not ended
 	list  *List
+
+	doubts doubts
 }
 
 // Read reads the whole file, and adds the problems of its rows to refusals. It returns the errors of spreadsheet.Each.
@@ -58,6 +60,7 @@ func (f File) Read(refusals *spreadsheet.Refusals) (*List, spreadsheet.About, er
 			}
 			return fr.addRow(&rowReader{spreadsheet.RowReader{Row: row, Refusals: refusals}, &fr.File})
 		})
+	fr.doubts.ask(&f, refusals)
 	if err == nil && refusals.All == 0 {
 		err = fr.list.finish()
 	}
@@ -97,7 +100,7 @@ func (f *fileReader) addRow(r *rowReader) error {
 	if r.Refused {
 		return nil
 	}
-	f.list.Doubts.note(&r.Row, &b, f.Today)
+	f.doubts.note(&r.Row, &b, &f.File)
 	return f.list.add(r.Number, &row, &b, f.hash(beneficiary))
 }
 

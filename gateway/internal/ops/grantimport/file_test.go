@@ -136,27 +136,38 @@ func TestRestOfALimitIsNoWallet(t *testing.T) {
 	}
 }
 
-// TestUnexpectedEffectsAreListed: each case has further columns, their cells, and a part of the only doubt.
-func TestUnexpectedEffectsAreListed(t *testing.T) {
+// TestAssumptionsNeedAnAnswer: each case has further columns, their cells, and a part of its question.
+func TestAssumptionsNeedAnAnswer(t *testing.T) {
 	t.Parallel()
 	for _, c := range [][3]string{
 		{"年度限额,本年已用", "900,0", ""},
-		{"年度限额", "900", "start again at zero"},
-		{"月限额,本年已用", "900,0", "start again at zero"},
+		{"年度限额", "900", "annual limits and quotas start again at zero"},
+		{"月限额,本年已用", "900,0", "monthly limits start again at zero"},
 		{"年度限额,本年已用", "900,5", "an earlier year"},
 		{"年度限额,本年已用,代缴居民医保", "900,0,是", "collect immediately"},
-		{"本年已用", "0", "no limit and no wallet"},
-		{"钱包余额,状态", "70,已解绑", "stay in the payers' accounts"},
+		{"年度限额,本年已用,代缴居民医保,居民医保已缴年度", "900,0,是,", ""},
+		{"本年已用", "0", "only the region's rules limit"},
+		{"年度限额,本年已用", ",0", ""},
+		{"本年已用,共济方式", "0,钱包", "the wallets are empty"},
+		{"钱包余额,状态", "70,已解绑", ""},
 	} {
 		file := grantimport.File{Path: filepath.Join(t.TempDir(), "grants.csv"), AsOf: "2026-12-31"}
 		file.Today, _ = date.Parse("2027-01-02")
 		if err := os.WriteFile(file.Path, []byte(header+","+c[0]+"\n"+formatRow(1, 2, "A1", ","+c[1])), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		list, _, err := file.Read(new(spreadsheet.Refusals))
-		if got := list.Doubts.List(); err != nil || list.Totals.Rows != 1 || len(got) != min(1, len(c[2])) ||
-			!strings.Contains(fmt.Sprint(got), c[2]) {
-			t.Errorf("%s=%s gives %v, %v, want %q", c[0], c[1], got, err, c[2])
+		var asked, answered spreadsheet.Refusals
+		_, _, err := file.Read(&asked)
+		if err != nil || asked.All != min(1, len(c[2])) || !strings.Contains(fmt.Sprint(asked.Kept), c[2]) {
+			t.Fatalf("%s=%s gives %v, %v, want %q", c[0], c[1], asked.Kept, err, c[2])
+		}
+		for _, e := range asked.Kept {
+			file.Mapping.Apply(e.Question.Answers[0].Decisions...)
+		}
+		list, about, err := file.Read(&answered)
+		if shown := fmt.Sprint(about.ListForApproval(1000)); err != nil || answered.All > 0 || len(list.Parts) != 1 ||
+			strings.Contains(shown, "assumed") != (c[2] != "") {
+			t.Errorf("%s=%s with the answer gives %v, %v, and the approver sees %s", c[0], c[1], answered.Kept, err, shown)
 		}
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/formats/mapping"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -257,6 +258,10 @@ func readText(t *testing.T, file grantimport.File, text string) ([]admin.GrantRo
 	file.Path = filepath.Join(t.TempDir(), "grants.csv")
 	if err := os.WriteFile(file.Path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
+	}
+	file.Mapping.Assume = map[string]string{} // TestAssumptionsNeedAnAnswer tests them
+	for _, column := range []string{"used_year", "used_month", "annual_limit", "wallet_left", "paid_year"} {
+		file.Mapping.Assume["no_"+column] = mapping.Accept
 	}
 	var refusals spreadsheet.Refusals
 	list, _, err := file.Read(&refusals)

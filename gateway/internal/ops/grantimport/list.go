@@ -18,7 +18,6 @@ import (
 type List struct {
 	Totals ledger.ImportTotals
 	Parts  []*Part
-	Doubts Doubts
 
 	open []admin.GrantRow // of the last part, until it is full
 	paid map[paidKey]int  // the last year that any row gives as paid

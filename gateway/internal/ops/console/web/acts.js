@@ -172,11 +172,12 @@ async function performAct(act, reason) {
   // An approval succeeds even if what was approved is then refused.
   if (isDecision(act) && answer.status >= 400) throw new Error(explainRefusal(answer.result));
   act.done?.();
-  state.notice =
-    act.label +
-    (answer?.expires_in_seconds
-      ? t("：等待第二人复核。", ": waiting for a second operator's approval.")
-      : t("：已执行。", ": done."));
+  let outcome = t("：已执行。", ": done.");
+  if (answer?.expires_in_seconds) outcome = t("：等待第二人复核。", ": waiting for a second operator's approval.");
+  if (answer?.state === "done" && answer.summary?.only_permits) {
+    outcome = t("：申请人再次执行该命令后才会导入。", ": nothing is imported until the requester runs the command again.");
+  }
+  state.notice = act.label + outcome;
   /** @type {api.Words[]} */
   const results = answer?.summary?.result ?? [];
   if (results.length > 0) state.notice += ` ${results.map(say).join(t("；", "; "))}`;
