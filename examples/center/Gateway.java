@@ -40,6 +40,11 @@ class Gateway {
 
   /** Takes the nodes' URLs without a path, and the SM2 private key in PKCS#8. */
   Gateway(List<String> nodes, String keyId, byte[] privateKey) throws IOException {
+    for (String node : nodes) {
+      if (!node.matches("https://.+|http://(localhost|127\\.0\\.0\\.1)(:\\d+)?")) {
+        throw new IOException(node + " would get bills in plaintext: use https://");
+      }
+    }
     this.nodes = nodes;
     this.keyId = keyId;
     key = PrivateKeyFactory.createKey(privateKey);

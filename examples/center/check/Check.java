@@ -424,6 +424,10 @@ final class Check extends Harness {
 
   /** The first node accepts connections and never responds. Then it stops, and the job finds the second node. */
   private void giveUpUnreachable() throws Exception {
+    expectRejection(() -> {
+      new Gateway(Arrays.asList("http://node.example:18000"), args[2], readKey(args[3]));
+      return null;
+    }, "plaintext");
     JSONObject in = settlement("paid");
     Store own = open(database.createTables());
     books.add(own);
