@@ -78,14 +78,14 @@ platforms:                  # The platform keys that may call this region. They 
     region: "110000"        # The region that the key acts for. If empty, this region. Another region's key is rejected.
     public: "BDLEriwfGYEZX5kERmo5yZSP4wu/8mYL4XFaRYkzTHTHvDc2ovT2d5xZvc7ja2khU9Cph3zGKkdAAt8y5SE58KA="
                             # The SM2 public key, in base64.
-    role: platform          # An alternative to roles. platform means all, and reader means read.
+    role: reader            # An alternative to roles. platform means all, and reader means read.
     roles: []               # The kinds of calls that the key may make: any of all, read, payments, grants, refunds,
                             # statements and supervision (docs/operations/operators.md#key-permissions). Set either this
                             # or role.
     for: []                 # The other platforms whose payments and grants the key can access: a list of platform
                             # names, or [all]. If empty, the key can access only those of its own platform.
-    institutions: []        # The codes of the institutions whose bills the key may pay, or [all]. If empty, it may pay
-                            # those of all, and gateway status warns.
+    institutions: []        # The codes of the institutions whose bills the key may pay, or [all]. A new key that
+                            # pays requires it.
     rate_per_second: 500    # The limit of requests for the key. If omitted or 0, the key has no limit of its own.
     revoked: false          # If true, the key is rejected.
     certificate_digest: ""  # If set, binds the key to the client certificate whose SubjectPublicKeyInfo has this
