@@ -3,13 +3,29 @@
 package command_test
 
 import (
+	"fmt"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
 	"gongji/adapters/postgres/pgtest"
+	"gongji/gateway/internal/cluster/setup"
+	"gongji/gateway/internal/formats/rulebook"
 )
+
+const coreSample = `core_sample: {id_number: "110105198506140019", name: 刘洋, balance: "6000.00"}`
+
+// describeRealRegion returns rules.yaml and region.yaml for the database of connectGuideDatabase.
+func (f *founding) describeRealRegion() (string, string) {
+	national, err := rulebook.Document(rulebook.National)
+	f.check(err)
+	rules := regexp.MustCompile(`(?m)^institutions:.*\n(  .*\n)+`).ReplaceAllString(string(national), "")
+	return strings.Replace(rules, `"100000"`, `"110000"`, 1), strings.NewReplacer("rules: sample", "rules: rules.yaml",
+		"core: embedded", "core: core.yaml\ncore_owner: owner.connection\n"+coreSample).Replace(f.read("region.yaml"))
+}
 
 // connectGuideDatabase starts PostgreSQL with the manual's tables and one payer, and returns the manual's core.yaml.
 func (f *founding) connectGuideDatabase() string {
@@ -37,23 +53,18 @@ func TestCreateChecksTheCoreSystem(t *testing.T) {
 	t.Parallel()
 	const (
 		create  = "region create @region.yaml --dir @n1"
-		sample  = `core_sample: {id_number: "110105198506140019", name: 刘洋, balance: "6000.00"}`
 		opening = "AS opening"
 	)
 	f := newFounding(t)
 	queries := f.connectGuideDatabase()
-	rules := regexp.MustCompile(`(?s)\ninstitutions:.*`).ReplaceAllString(
-		strings.Replace(f.must("rules show 100000"), `"100000"`, `"110000"`, 1), "")
-	rules = strings.TrimSuffix(rules, "<nil>")
-	region := regexp.MustCompile(`(?m)^(core|rules):.*\n`).ReplaceAllString(f.read("region.yaml"), "") +
-		"core: core.yaml\ncore_owner: owner.connection\nrules: rules.yaml\n" + sample + "\n"
+	rules, region := f.describeRealRegion()
 	writeAll := func(old, replaced string) {
 		for name, text := range map[string]string{"core.yaml": queries, "rules.yaml": rules, "region.yaml": region} {
 			f.write(name, strings.ReplaceAll(text, old, replaced))
 		}
 	}
 	for _, c := range []struct{ old, replaced, want string }{
-		{sample, "", "set core_sample"},
+		{coreSample, "", "set core_sample"},
 		{"balc * 100", "balc", "another amount than balance"},
 		{`"6000.00"`, `""`, "set balance"},
 		{"110105198506140019", "310101198207160038", `core\.connection does not know the person`},
@@ -67,10 +78,41 @@ func TestCreateChecksTheCoreSystem(t *testing.T) {
 	writeAll(opening, "AS other")
 	f.write("rules.yaml", regexp.MustCompile(`(?m)^ *annual_share:.*\n`).ReplaceAllString(rules, ""))
 	f.must(create)
-	writeAll(sample, sample)
+	writeAll(opening, opening)
 	f.must(create)
 
-	f.must("office invite 310000 --name 上海市 --out @invite" + asAuthority + f.brokers)
+	f.must("office invite 310000 --name 上海市 --out @second" + asAuthority + f.brokers)
 	writeAll("110000", "310000")
+	f.copyChanged("region.yaml", "region.yaml", "invitation: invite", "invitation: second")
 	f.mustRefuse("region create @region.yaml --dir @sh1", `core\.connection already serves a region`)
+}
+
+// TestSetupKeepsNoSample (R-48): the person in core_sample reaches neither the draft nor the finished node's folder.
+func TestSetupKeepsNoSample(t *testing.T) {
+	t.Parallel()
+	f := newFounding(t)
+	f.write("core.yaml", f.connectGuideDatabase())
+	rules, region := f.describeRealRegion()
+	f.write("rules.yaml", rules)
+	f.check(os.Mkdir(f.path("n1"), 0o700))
+	files := regexp.MustCompile(`([ \[])(invite|safe|backup\}|hospital/|\w+\.(yaml|connection|card))`)
+	f.write("n1/region.yaml", files.ReplaceAllString(strings.Replace(region, ", n2=127.0.0.1", "", 1), "$1../$2"))
+	printed := f.must("region create @n1/region.yaml --dir @n1")
+	state, err := setup.Folder(f.path("n1")).ReadState()
+	f.check(err)
+	all := fmt.Sprintf("%s %s %s %s", printed, f.read("n1/setup-state.json"), state.Draft.Files, state.Draft.Content)
+	node := f.start("n1", 0)
+	f.admit(printedFingerprint.FindStringSubmatch(printed)[1])
+	f.must("region install --dir @n1 @office/110000.reply")
+	f.approve(f.invitation, lastFingerprint(printed))
+	f.check(<-node.ended)
+	f.check(filepath.WalkDir(f.path("n1"), func(path string, e fs.DirEntry, failed error) error {
+		if failed == nil && e.Type().IsRegular() {
+			all += f.read(strings.TrimPrefix(path, f.dir))
+		}
+		return failed
+	}))
+	if found := regexp.MustCompile(`110105198506140019|刘洋`).FindString(all); found != "" {
+		t.Errorf("the node's files or output have %s", found)
+	}
 }

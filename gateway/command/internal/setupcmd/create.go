@@ -410,7 +410,10 @@ func (r *newRegion) noteInputs() {
 		}
 	}
 	if isHere(r.CoreOwner) {
-		r.draft.OwnerLogin = filepath.Base(r.CoreOwner)
+		r.draft.Private = append(r.draft.Private, filepath.Base(r.CoreOwner))
+	}
+	if isHere(r.path) && r.CoreSample.IDNumber != "" {
+		r.draft.Private = append(r.draft.Private, filepath.Base(r.path))
 	}
 }
 

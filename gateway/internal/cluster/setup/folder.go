@@ -98,9 +98,9 @@ type Draft struct {
 	Reply map[string][]byte `json:"reply,omitempty"`
 	Login config.KafkaSASL  `json:"login,omitzero"` // from the reply
 
-	// Inputs are the user's files in the folder, and OwnerLogin is the one with the database owner's login.
-	Inputs     []string `json:"inputs,omitempty"`
-	OwnerLogin string   `json:"owner_login,omitempty"`
+	// Inputs are the user's files in the folder, and Private are those that name a person or have a login.
+	Inputs  []string `json:"inputs,omitempty"`
+	Private []string `json:"private,omitempty"`
 
 	Locked *kit.Locked `json:"locked,omitempty"` // of a restore
 
@@ -306,8 +306,8 @@ func (f Folder) Finish() error {
 // clearInputs keeps a file that has the name of the node's own copy, and so has become that copy.
 func (f Folder) clearInputs(d *Draft) error {
 	isLive := func(name string) bool { return d.Files[name] != nil && name != kitRules }
-	if d.OwnerLogin != "" && !isLive(d.OwnerLogin) {
-		if err := ignoreMissing(os.Remove(f.Path(d.OwnerLogin))); err != nil {
+	for _, name := range slices.DeleteFunc(d.Private, isLive) {
+		if err := ignoreMissing(os.Remove(f.Path(name))); err != nil {
 			return err
 		}
 	}
