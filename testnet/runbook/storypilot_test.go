@@ -114,7 +114,6 @@ func (s *story) startFromGuide(requests []string) {
 	for _, r := range s.regions() {
 		r.nodes[0].receive(s.office, "office/"+r.code+".reply")
 		s.do(step{on: r.nodes[0], words: "region install", region: r})
-		r.nodes[0].run("rm -r used-at-setup")
 		s.giveVendorCertificates(r, "")
 	}
 	for _, r := range s.regions() {
