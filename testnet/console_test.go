@@ -375,7 +375,7 @@ func (n *night) postCorrections(who string, to topology.Person, count int) {
 	}
 	path := filepath.Join(n.staff, "corrections.csv")
 	must(n.t, os.WriteFile(path, text, 0o600))
-	n.runGateway(who, "book", "post", path)
+	n.runGateway(who, "book", "post", path, "--ignore-column", "来源")
 }
 
 func (n *night) addFactors(name string, args ...string) []string {

@@ -157,7 +157,7 @@ func TestBookFileOfTwo(t *testing.T) {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	out := by("li", nil, "book", "post", file)
+	out := by("li", nil, "book", "post", file, "--ignore-column", "来源")
 	m := approvalPattern.FindStringSubmatch(out)
 	if m == nil || !strings.Contains(out, "posted 1, already posted 0, rejected 0, waiting 1, of 2") {
 		t.Fatalf("%s", out)
