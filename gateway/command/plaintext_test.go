@@ -27,7 +27,8 @@ func TestAdminCallIsNotSentInPlaintextToTLS(t *testing.T) {
 	r := &trial{t: t, dir: t.TempDir()}
 	r.write("session", "token")
 	// This address leads to the same server, but it is not a loopback address.
-	line := "status -o raw --session @session --admin " + strings.Replace(server.URL, "127.0.0.1", "0.0.0.0", 1)
+	line := "status -o raw --session @session --allow-plaintext --admin " +
+		strings.Replace(server.URL, "127.0.0.1", "0.0.0.0", 1)
 	hasTLS.Store(true)
 	if r.mustRefuse(line, "nothing was sent.*https://"); exposed.Load() {
 		t.Error("the session was sent in plaintext")

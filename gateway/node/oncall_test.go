@@ -139,7 +139,10 @@ func TestOnCall(t *testing.T) {
 	sh[0].callAs(nil, http.MethodPost, "/admin/v1/sessions", `{"name":"typed by a stranger"}`)
 	texts := []string{"call back", "ticket 5", "letter 7", "refused call", "wrong bills", "typed by a stranger"}
 	for _, text := range texts {
-		n.await("audrey", 0, text, "audit", "export")
+		until(t, "the audit log has "+text, func() bool {
+			_, lines := sh[0].callAs(n.people["audrey"], http.MethodGet, "/admin/v1/audit/log", "")
+			return bytes.Contains(lines, []byte(text))
+		})
 	}
 	checkFreeText(t, sh, bj, texts...)
 

@@ -193,8 +193,12 @@ func TestPlatformByTwoOfficers(t *testing.T) {
 	}
 	const path = "/admin/v1/platforms"
 	body := func(role, platform string) string {
-		return `{"key_id":"` + hospital.id + `","platform":"` + platform + `","public":"` + hospital.public() +
-			`","roles":["` + role + `"]}`
+		form := `{"key_id":"` + hospital.id + `","platform":"` + platform + `","public":"` + hospital.public() +
+			`","roles":["` + role + `"]`
+		if role == "payments" {
+			form += `,"institutions":["all"]`
+		}
+		return form + "}"
 	}
 	for _, name := range []string{"li", "audrey", "olga"} {
 		p.want(people[name], http.MethodPost, path, body("read", "hospital"), http.StatusForbidden)

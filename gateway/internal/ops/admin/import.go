@@ -109,11 +109,7 @@ func (s *Server) importPlatforms(ctx context.Context) error {
 	for _, p := range s.Config.Platforms {
 		old := known[p.KeyID]
 		if old == nil {
-			record, err := s.platformOf(p)
-			if err == nil {
-				err = s.applyCommand(ctx, &access.RegisterPlatform{Platform: record})
-			}
-			if err != nil {
+			if err := s.importPlatform(ctx, p); err != nil {
 				failed = errors.Join(failed, err)
 				continue
 			}
@@ -125,6 +121,19 @@ func (s *Server) importPlatforms(ctx context.Context) error {
 	return failed
 }
 
+// importPlatform registers a new key. Only a new one is checked for its reach, so that a known one stops no node.
+func (s *Server) importPlatform(ctx context.Context, p config.Platform) error {
+	record, err := s.platformOf(p)
+	if err != nil {
+		return err
+	}
+	c := &access.RegisterPlatform{Platform: record}
+	if err = s.checkKeyReach(c); err != nil && !p.Revoked {
+		return fmt.Errorf("admin: platform key %s: %w", p.KeyID, err)
+	}
+	return s.applyCommand(ctx, c)
+}
+
 // platformOf converts a key of the configuration into a record of the state.
 func (s *Server) platformOf(p config.Platform) (access.PlatformKey, error) {
 	k, err := s.parsePlatformKey(client.PlatformKey{
@@ -132,9 +141,6 @@ func (s *Server) platformOf(p config.Platform) (access.PlatformKey, error) {
 		RatePerSecond: p.RatePerSecond, CertDigest: p.CertDigest, CertSubject: p.CertSubject,
 		Institutions: p.Institutions,
 	})
-	if err == nil && !p.Revoked {
-		err = s.checkKeyReach(&access.RegisterPlatform{Platform: k})
-	}
 	if err != nil {
 		return k, fmt.Errorf("admin: platform key %s: %w", p.KeyID, err)
 	}
