@@ -140,7 +140,7 @@ func judge(value string, at place) string {
 }
 
 var (
-	literal = regexp.MustCompile(`"[^"]*"|'[^']*'|(?:^|\s)#.*`)
+	literal = regexp.MustCompile(`"(?:[^"“”]|“[^"”]*”)*"|'[^']*'|(?:^|\s)#.*`)
 	syntax  = regexp.MustCompile(`:\s|:$|^\s*- |[\[\]{},]`)
 )
 
