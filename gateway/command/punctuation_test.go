@@ -133,5 +133,5 @@ profiles:
   chen: {admin: "https://127.0.0.1:1", name: chen}
   lin:
     admin: https://127.0.0.1:1
-    key: /home/林/key # 密钥`
+    key: /密钥/lin # 密钥`
 )

@@ -122,10 +122,12 @@ func (f *federation) setUpRegion(r *region, settings string) {
 	text = regexp.MustCompile(`(\w+)\.card`).ReplaceAllString(text, "staff/$1/card.json")
 	text = localize(text) + settings + fmt.Sprintln("port:", first.port())
 	create := strings.TrimSpace(f.example("region create")) + " --dir " + first.folder
-	if f.isLax && r == f.beijing { // Only the release accepts such a file.
-		text = regexp.MustCompile(`(?m)^(core: embedded|rules: sample|core_sample:|safe_passphrase_file:).*\n|, institutions: \[\w+]`).
-			ReplaceAllString(text, "")
+	if f.isLax { // The release's nodes import only a plan that the release has written.
+		text = regexp.MustCompile(`(?m)^(core: embedded|rules: sample|core_sample:).*\n`).ReplaceAllString(text, "")
 		create = fill(f.t, create, "gateway", programs.ReleaseCommands(f.t))
+	}
+	if f.isLax && r == f.beijing {
+		text = regexp.MustCompile(`safe_passphrase_file:.*\n|, institutions: \[\w+]`).ReplaceAllString(text, "")
 	}
 	f.write("safe.phrase", safePassphrase)
 	f.write("region.yaml", text)
