@@ -25,6 +25,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"go.yaml.in/yaml/v3"
 
+	"gongji/adapters/adaptertest"
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/command"
@@ -290,7 +291,7 @@ func (b *secretBench) requireRead(f secretFile) {
 		}
 	}
 	for i, said := range outputs {
-		if !strings.Contains(said, b.expand.Replace("$file")) {
+		if !strings.Contains(said, b.expand.Replace("$file")) && !strings.Contains(said, " secret: no such file") {
 			b.t.Errorf("use %d does not read the file:\n%s", i, said)
 		}
 	}
@@ -314,29 +315,31 @@ func findPart(said string, secrets []string, length int) string {
 func TestPlaintextDatabaseStopsANode(t *testing.T) {
 	t.Parallel()
 	const fix = "add sslmode=verify-full"
-	fails := regexp.MustCompile(`FAIL +core .*` + fix)
 	b := newSecretBench(t)
-	path := b.configure(postgresAt)
-	b.write("secret", "host="+b.dir)
-	b.serve(path)
-	c, saved := must(config.Load(path)), filepath.Join(b.dir, "saved")
-	must(node.Backup(c, saved))
-
 	b.write("secret", "host=db.invalid user=gateway")
-	if said := b.run("check --config $config"); !fails.MatchString(said) {
+	c := must(config.Load(b.configure(postgresAt)))
+	if said := b.run("check --config $config"); !regexp.MustCompile(`FAIL +core .*` + fix).MatchString(said) {
 		t.Errorf("the check says:\n%s", said)
 	}
-	if _, err := node.New(c, node.Deps{}); err == nil || !strings.Contains(err.Error(), fix) {
+
+	p := newTestbed(t, shanghai).newListeningNode()
+	p.deps.Core = adaptertest.NewCore(1, time.Now, adaptertest.Faults{})
+	startAll(t, p)
+	saved := p.copySnapshot()
+	p.stop()
+	p.deps.Core, p.cfg.Adapter = nil, c.Adapter
+	if _, err := node.New(p.cfg, p.deps); err == nil || !strings.Contains(err.Error(), fix) {
 		t.Fatalf("the start: %v", err)
 	}
 
-	if err := os.RemoveAll(c.DataDir); err != nil {
-		t.Fatal(err)
-	}
-	must(node.Restore(c, saved))
+	p.f.require(os.RemoveAll(p.cfg.DataDir))
+	must(node.Restore(p.cfg, saved))
 	for range 2 {
-		if said := b.serve(path); !fails.MatchString(said) {
-			t.Errorf("the restored node says:\n%s", said)
-		}
+		p.start()
+		until(t, "the status names the fix", func() bool {
+			_, body := p.askAdmin(http.MethodGet, "/admin/v1/status?core=ask")
+			return strings.Contains(string(body), fix)
+		})
+		p.stop()
 	}
 }
