@@ -66,7 +66,8 @@ func newConnector(connection string, timeout time.Duration) (*connector, error) 
 		}
 		cfg, err := mysqldriver.ParseDSN(line)
 		// The library's error may quote a part of the password.
-		if err != nil || !namesServer.MatchString(line) || strings.HasPrefix(line, "mysql://") {
+		if err != nil || !namesServer.MatchString(line) || strings.HasPrefix(line, "mysql://") ||
+			sqlcore.HasSettings(cfg.User) {
 			return nil, bilingual.Errorf("%w: connection %d is invalid: write it as %s", "第 %[2]d 个连接串无效：请按此格式书写",
 				ErrSetup, len(c.servers)+1, "user:password@tcp(host:3306)/database?tls=true")
 		}

@@ -66,7 +66,7 @@ func TestInvalidConnectionIsRejectedWithoutItsPassword(t *testing.T) {
 		"", "user:secret", "user:secret/core", "mysql://user:secret@127.0.0.1/core", valid + "?timeout=secret",
 		"mysql://" + valid, valid + "?strict=true", strings.Repeat(valid+"\n", serversMax+1),
 		"user:open@/secret@tcp(127.0.0.1)", "user:secret@/core", "user@tcp(127.0.0.1,password=secret)/core",
-		"jdbc:mysql://127.0.0.1/core?user=user&password=secret",
+		"jdbc:mysql://127.0.0.1/core?user=user&password=secret", "user：secret@tcp(127.0.0.1)/core",
 	} {
 		_, err := newConnector(connection, time.Second)
 		if !errors.Is(err, ErrSetup) || strings.Contains(err.Error(), "secret") {

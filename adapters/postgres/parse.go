@@ -31,8 +31,7 @@ func parseConnection(text string) (*pgxpool.Config, error) {
 	if err != nil || !namesHost.MatchString(text) || strings.HasPrefix(text, "jdbc:") {
 		return nil, errConnection
 	}
-	// After a wrong separator, a name includes the settings that follow it.
-	if strings.ContainsAny(cfg.ConnConfig.User+cfg.ConnConfig.Database, "=＝：") {
+	if sqlcore.HasSettings(cfg.ConnConfig.User + cfg.ConnConfig.Database) {
 		return nil, errConnection
 	}
 	for _, route := range listRoutes(cfg.ConnConfig) {

@@ -89,7 +89,8 @@ func newSecretBench(t *testing.T) *secretBench {
 	b.write("safe/authority/ca.crt", string(must(os.ReadFile(c.TLS.CAFile))))
 	kek := must(keyfile.PassphraseKEK([]byte(typedSecret), keyfile.Cost{Time: 1, MemoryKiB: 8 << 10, Threads: 1}))
 	b.write("safe/authority/ca.key", string(must(kek.Encrypt(emm.New(), []byte("a key")))))
-	b.expand = strings.NewReplacer("$dir", b.dir, "$web", web.URL, "$kafka", plan.Kafka, "$secret", typedSecret,
+	b.expand = strings.NewReplacer("$dir", b.dir, "$web", web.URL, "$host", web.Listener.Addr().String(),
+		"$secret", typedSecret,
 		"$file", filepath.Join(b.dir, "secret"), "$config", filepath.Join(b.dir, "gateway.yaml"),
 		"$cert", c.TLS.CertFile, "$ca", c.TLS.CAFile, "$keys", c.Keys.Dir, "$kek", c.Keys.KEKFile, "$front", freeport.Addr(t))
 	return b
@@ -154,9 +155,9 @@ func (b *secretBench) serve(path string) string {
 	defer stop()
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()
-	until(b.t, "the node listens", func() bool {
+	until(b.t, "the node listens or has ended", func() bool {
 		conn, failed := new(net.Dialer).DialContext(ctx, "tcp", b.conf.Listen.Admin)
-		return failed == nil && conn.Close() == nil
+		return failed == nil && conn.Close() == nil || len(ended) > 0
 	})
 	status := b.run("status --config $config")
 	stop()
@@ -174,12 +175,11 @@ type secretFile struct {
 const (
 	someQueries = "timeout: 1s, account: select 1, take: select 1, give: select 1"
 	postgresAt  = "adapter: {kind: postgres, postgres: {connection_file: $file, " + someQueries + "}}"
-	restAt      = "adapter: {kind: rest, rest: {url: '$web', native_holds: true, attempts: 1, "
+	restAt      = "adapter: {kind: rest, rest: {native_holds: true, attempts: 1, "
 	moduleAt    = "keys: {dir: '', kek_file: '', module: 'unix://$dir/none', "
 	s3Text      = "endpoint: $web\naccess_key: region\nsecret_key: $secret\n"
 	issue       = "region cert $dir/safe n9 --host 127.0.0.1 --out $dir/issued"
 	migrate     = "core migrate --config $config"
-	ofOffice    = "office needs --office $dir/nobody --make --replicas 1 --brokers $kafka --mechanism scram-sha-512 "
 )
 
 // secretFiles has the settings by their keys. The other names are other uses.
@@ -196,12 +196,12 @@ var secretFiles = map[string]secretFile{
 		[]string{migrate, migrate + " --print", migrate + " --owner $file"},
 	},
 	"kafka.sasl.password_file": {"$secret", "kafka: {sasl: {password_file: $file}}", []string{
-		"kafka check --config $config", ofOffice + "--user region --password-file $file",
-		ofOffice + "--admin-user region --admin-password-file $file",
+		"kafka check --config $config",
+		"kafka needs --config $config --make --admin-user region --admin-password-file $file",
 	}},
-	"kafka.tls.key_file":            {"key", "kafka: {tls: {cert_file: $cert, key_file: $file}}", nil},
-	"adapter.rest.sign.secret_file": {"$secret", restAt + "sign: {dialect: key, secret_file: $file}}}", nil},
-	"adapter.rest.key_file":         {"key", restAt + "cert_file: $cert, key_file: $file}}", nil},
+	"kafka.tls.key_file":            {"key", "kafka: {brokers: ['$host'], tls: {cert_file: $cert, key_file: $file}}", nil},
+	"adapter.rest.sign.secret_file": {"$secret", restAt + "url: '$web', sign: {dialect: key, secret_file: $file}}}", nil},
+	"adapter.rest.key_file":         {"key", restAt + "url: 'https://$host', cert_file: $cert, key_file: $file}}", nil},
 	"backup.s3_file": {
 		s3Text, "backup: {target: 's3://one/a', s3_file: $file}", []string{"backup list --config $config"},
 	},
@@ -223,7 +223,6 @@ var secretFiles = map[string]secretFile{
 	"--tls-key": {"key", "", []string{
 		"status --admin $web --tls-cert $cert --tls-key $file", "platforms check --key $file",
 		"platforms call GET /v1/info --url $web --key $file --key-id k",
-		ofOffice + "--broker-ca $ca --broker-cert $cert --broker-key $file",
 	}},
 	"--session":              {"$secret", "", []string{"status --admin $web --session $file"}},
 	"--safe-passphrase-file": {"$secret", "", []string{issue + " --safe-passphrase-file $file"}},
@@ -281,6 +280,7 @@ func (b *secretBench) tryBroken(f secretFile) {
 
 // requireRead proves that the node and each command get as far as the file, which does not exist yet.
 func (b *secretBench) requireRead(f secretFile) {
+	isMissing := regexp.MustCompile(`( secret|key file cannot be read): no such file`) // These name no full path.
 	var outputs []string
 	if f.sections != "" {
 		outputs = append(outputs, b.serve(b.configure(f.sections)))
@@ -291,7 +291,7 @@ func (b *secretBench) requireRead(f secretFile) {
 		}
 	}
 	for i, said := range outputs {
-		if !strings.Contains(said, b.expand.Replace("$file")) && !strings.Contains(said, " secret: no such file") {
+		if !strings.Contains(said, b.expand.Replace("$file")) && !isMissing.MatchString(said) {
 			b.t.Errorf("use %d does not read the file:\n%s", i, said)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"net"
 	"regexp"
+	"strings"
 	"time"
 
 	"gongji/internal/bilingual"
@@ -21,6 +22,9 @@ func RequireTLS(errSetup error, verified, plaintext string) error {
 		"connection file, or %s to choose plaintext",
 		"数据库在另一台机器上，个人信息可能以明文传输：请在连接文件中加上 %[2]s；确需明文时加上 %[3]s", errSetup, verified, plaintext)
 }
+
+// HasSettings reports whether a name includes the settings after it, and so the password, because of a wrong separator.
+func HasSettings(name string) bool { return strings.ContainsAny(name, "=＝：") }
 
 // quoted reaches from the first quotation mark to the last, because a value can contain such a mark.
 var quoted = regexp.MustCompile("(?s)[\"'`«»「].*[\"'`«»」]")

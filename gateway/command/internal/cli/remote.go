@@ -260,10 +260,7 @@ func (r Remote) sendRequest(ctx context.Context, c Call, token string) (*http.Re
 	if err != nil {
 		return nil, err
 	}
-	response, err := r.sendUnlessExposed(listener, q)
-	if errors.Is(err, ErrUsage) {
-		return nil, err
-	}
+	response, err := listener.Do(q)
 	if err == nil && webproxy.IsRejection(response) {
 		err = webproxy.Explain(q, errors.Join(errors.New(response.Status), response.Body.Close()))
 	}
@@ -277,27 +274,6 @@ func (r Remote) sendRequest(ctx context.Context, c Call, token string) (*http.Re
 				"/ 请确认节点正在运行，并核对 --admin 和 --ca。", err))
 	}
 	return response, nil
-}
-
-// sendUnlessExposed sends plaintext to another machine only if its operators have chosen a listener without TLS. A
-// listener with TLS responds with 400, but only after the request and its persons have crossed the network.
-func (r Remote) sendUnlessExposed(listener *http.Client, q *http.Request) (*http.Response, error) {
-	if !client.IsExposed(r.Admin) {
-		return listener.Do(q)
-	}
-	empty, err := http.NewRequestWithContext(q.Context(), http.MethodGet, "http://"+q.URL.Host+"/healthz", http.NoBody)
-	if err != nil {
-		return nil, err
-	}
-	response, err := listener.Do(empty)
-	if err != nil {
-		return nil, err
-	}
-	if _ = response.Body.Close(); response.StatusCode == http.StatusBadRequest {
-		return nil, WithStatus(ErrUsage, RefuseWith("%s requires TLS, so nothing was sent: begin the address with https://",
-			"%s 要求使用 TLS，因此未发送任何内容：地址须以 https:// 开头", q.URL.Host))
-	}
-	return listener.Do(q)
 }
 
 // HTTPClient returns the HTTP client for the listener: TLS 1.3 at least, with a client certificate if one is named.
