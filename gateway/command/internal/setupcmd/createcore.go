@@ -38,7 +38,7 @@ func (r *newRegion) checkAccounts(ctx context.Context, c *nodecmd.Checker, syste
 		return err
 	}
 	if err = corecheck.CompareBalance(a, sample.Balance); err != nil {
-		return cli.RefusedErrorf("core_sample: %w", err)
+		return cli.RefusedErrorf("%s: %w", "core_sample", err)
 	}
 	if err = c.CheckOpenings(ctx, system, &a); err != nil || c.HasFailed() {
 		return err
