@@ -4,7 +4,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"io"
-	"log"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -58,7 +58,7 @@ func TestPlatformCallKnowsWhatWasSent(t *testing.T) {
 		_, _ = io.WriteString(w, `{"region":"310000"}`)
 	})
 	node, plain := httptest.NewUnstartedServer(respond), httptest.NewServer(respond)
-	node.Config.ErrorLog = log.New(io.Discard, "", 0)
+	node.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
 	node.StartTLS()
 	defer node.Close()
 	defer plain.Close()

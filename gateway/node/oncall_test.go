@@ -168,7 +168,7 @@ func TestOnCall(t *testing.T) {
 
 	bj.stop()
 	n.await("li", 3, "Region 110000 did not respond", "payment", "find", "no-such-bill", "--reason", "x")
-	n.await("audrey", 0, "more payments than were searched", byPerson...)
+	n.await("audrey", 3, "more payments than were searched", byPerson...)
 	n.await("olga", 0, "unreachable", "links", "list")
 	sh[1].stop()
 	sh[2].stop()
