@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/subtle"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
@@ -252,7 +253,7 @@ func (e *encryptedStore) wrapKey(ctx context.Context, ring crypto.KeyRing, id ke
 	secret := e.copyOpened()[id]
 	for _, dataKey := range dataKeys {
 		f := wrappedKey{name: fmt.Sprintf("%s/%x-%s-%s", wrappedFolder, id, e.Region, dataKey), dataKey: dataKey}
-		if there, _ := e.readWrapped(ctx, ring, f); bytes.Equal(there, secret) {
+		if there, _ := e.readWrapped(ctx, ring, f); subtle.ConstantTimeCompare(there, secret) == 1 {
 			continue
 		}
 		sealed, err := ring.Seal(dataKey, secret, []byte(wrappedContext+f.name))
@@ -262,7 +263,8 @@ func (e *encryptedStore) wrapKey(ctx context.Context, ring crypto.KeyRing, id ke
 		if err != nil {
 			return bilingual.Errorf("failed to store the backup key", "未能保存备份密钥: %w", err)
 		}
-		if back, err := e.readWrapped(ctx, ring, f); !bytes.Equal(back, secret) || !wrappedPattern.MatchString(f.name) {
+		back, err := e.readWrapped(ctx, ring, f)
+		if subtle.ConstantTimeCompare(back, secret) != 1 || !wrappedPattern.MatchString(f.name) {
 			return fmt.Errorf("%s/%s: %w", e.address, f.name, cmp.Or(err, ErrDamaged))
 		}
 	}
