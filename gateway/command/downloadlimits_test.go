@@ -140,7 +140,8 @@ func TestCutListsFail(t *testing.T) {
 	}
 	cut := func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(`{"partial":true,"more":true}`)) }
 	for line, node := range map[string]http.HandlerFunc{
-		search + " -o json": pages, search: cut, search + " --out @out": cut, "holds list": cut, "holds list -o json": cut,
+		search + " -o json": pages, search: cut, search + " --out @out": cut,
+		"holds in-doubt": cut, "holds in-doubt -o json": cut,
 	} {
 		if r := runExport(t, line, node); command.Status(r.err) != command.StatusDoubtful || len(r.files) > 0 {
 			t.Errorf("%s has left %q: %v", line, r.files, r.err)
