@@ -58,7 +58,9 @@ func TestPlaintextIsAChoice(t *testing.T) {
 		"host=/run/postgresql": true, "host=localhost,127.0.0.2,::1": true, "postgres://[::1]:5432/region": true,
 		"host=db.invalid sslmode=verify-full": true, "sslmode = 'disable'\nhost = db.invalid": true,
 		"postgresql://a:b%40c@db.invalid,db2.invalid:1/region?sslmode=prefer": true,
-		"postgres://db.invalid?ssl=true":                                      true, "postgres:///region?host=/run&user=a@b": true,
+		"postgres://db.invalid?ssl=true":                                      true,
+
+		"postgres:///region?host=/run&user=a@b": true,
 
 		"host=db.invalid": false, "host=localhost,192.0.2.1": false, "postgres://a:b@db.invalid/region": false,
 		"host=db.invalid sslmode=''": false, "host=db.invalid password=sslmode=disable": false,

@@ -164,7 +164,8 @@ func (r *Restore) fillNode(p *cli.Program, c config.Config, dir string, entries 
 	}
 	replay := raftlog.Replay{
 		From: dir, Dir: c.DataDir, Machine: m, Entries: entries,
-		Last: ledger.EncodeCommand(&ledger.Restored{Practice: r.Practice}), Markers: generation.ListRestoreMarkers(r.Practice),
+		Last:    ledger.EncodeCommand(&ledger.Restored{Practice: r.Practice}),
+		Markers: generation.ListRestoreMarkers(r.Practice),
 	}
 	for _, peer := range c.Peers {
 		replay.Peers = append(replay.Peers, raftlog.Peer{ID: peer.ID, Addr: peer.Addr})
