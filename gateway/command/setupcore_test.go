@@ -70,7 +70,7 @@ func TestCreateChecksTheCoreSystem(t *testing.T) {
 		{"110105198506140019", "310101198207160038", `core\.connection does not know the person`},
 		{opening, "AS other", "FAIL +opening"},
 		{"balc_year AS year", "balc_year AS other", "FAIL +opening"},
-		{"\nretained_floor: ", "\ncarried_over_only: true\nretained_floor: ", "FAIL +opening"},
+		{"\nsources:", "\ncarried_over_only: true\nsources:\n  carried_over_only: invented\n", "FAIL +opening"},
 	} {
 		writeAll(c.old, c.replaced)
 		f.mustRefuse(create, c.want)
@@ -85,6 +85,7 @@ func TestCreateChecksTheCoreSystem(t *testing.T) {
 	writeAll("110000", "310000")
 	f.copyChanged("region.yaml", "region.yaml", "invitation: invite", "invitation: second")
 	f.copyChanged("region.yaml", "region.yaml", "safe: safe", "safe: second-safe")
+	f.copyChanged("region.yaml", "region.yaml", "target: backup", "target: "+t.TempDir())
 	f.mustRefuse("region create @region.yaml --dir @sh1", `core\.connection already serves a region`)
 }
 
