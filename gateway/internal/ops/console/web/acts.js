@@ -175,7 +175,10 @@ async function performAct(act, reason) {
   let outcome = t("：已执行。", ": done.");
   if (answer?.expires_in_seconds) outcome = t("：等待第二人复核。", ": waiting for a second operator's approval.");
   if (answer?.state === "done" && answer.summary?.only_permits) {
-    outcome = t("：申请人再次执行该命令后才会导入。", ": nothing is imported until the requester runs the command again.");
+    outcome = t(
+      "：申请人再次执行该命令后才会导入。",
+      ": nothing is imported until the requester runs the command again.",
+    );
   }
   state.notice = act.label + outcome;
   /** @type {api.Words[]} */
