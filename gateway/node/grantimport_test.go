@@ -86,10 +86,10 @@ func TestImportSurvivesTheLeader(t *testing.T) {
 	}
 	var text strings.Builder
 	text.WriteString("payer_name,payer_id_number,beneficiary_name,beneficiary_id_number,relation,consent_reference," +
-		"valid_from,wallet_left\n")
+		"valid_from,wallet_left,used_year\n")
 	for i := range persons * persons {
 		if payer, kin := people[i/persons], people[i%persons]; payer != kin {
-			fmt.Fprintf(&text, "郑一,%s,郑一,%s,sibling,A%d,2020-01-01,1.00\n", payer.IDNumber, kin.IDNumber, i)
+			fmt.Fprintf(&text, "郑一,%s,郑一,%s,sibling,A%d,2020-01-01,1.00,0\n", payer.IDNumber, kin.IDNumber, i)
 		}
 	}
 	path := filepath.Join(t.TempDir(), "old.csv")
