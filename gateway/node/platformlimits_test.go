@@ -136,7 +136,7 @@ func TestWideKeysAreRejected(t *testing.T) {
 }
 
 // TestStoredWideKeys: keys from a time without that rule continue to work, and the status fails until officers
-// have narrowed them, one by one. A new wide key in the configuration is not imported.
+// have narrowed them, one by one. A new wide key in the configuration is not imported, and stops no node.
 func TestStoredWideKeys(t *testing.T) {
 	t.Parallel()
 	f := newTestbed(t, shanghai)
@@ -165,10 +165,13 @@ func TestStoredWideKeys(t *testing.T) {
 
 	p.stop()
 	addKey(newCaller(t, "k-3"))
-	p.start()
-	until(t, "the log names the key and the fix", func() bool {
-		return strings.Contains(string(f.log.bytes()), "platform key k-3: roles: a platform that creates grants and pays")
-	})
+	startAll(t, p) // It becomes ready.
+	p.logIn(one)
+	p.awaitStatus(one, 1, "so it was not imported")
+	list := p.want(one, http.MethodGet, "/admin/v1/platforms", "", http.StatusOK)
+	if strings.Contains(string(list), "k-3") {
+		t.Errorf("the key was imported: %s", list)
+	}
 }
 
 // TestKeysOfOnePlatform: the second officer is warned of the usual mistakes with a further key, and a

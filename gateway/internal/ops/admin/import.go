@@ -89,7 +89,8 @@ func (s *Server) importRules(ctx context.Context) error {
 func (s *Server) MissingImports(ctx context.Context) []string {
 	var missing []string
 	known := s.Ledger.InForce().Platforms
-	if slices.ContainsFunc(s.Config.Platforms, func(p config.Platform) bool { return known[p.KeyID] == nil }) {
+	isAwaited := func(p config.Platform) bool { return known[p.KeyID] == nil && s.checkConfiguredKey(p) == nil }
+	if slices.ContainsFunc(s.Config.Platforms, isAwaited) {
 		missing = append(missing, "cannot confirm that the platform keys have been imported")
 	}
 	if s.awaitsSetup() {
@@ -108,8 +109,12 @@ func (s *Server) importPlatforms(ctx context.Context) error {
 	var failed error
 	for _, p := range s.Config.Platforms {
 		old := known[p.KeyID]
-		if old == nil {
-			if err := s.importPlatform(ctx, p); err != nil {
+		if old == nil && s.checkConfiguredKey(p) == nil {
+			record, err := s.platformOf(p)
+			if err == nil {
+				err = s.applyCommand(ctx, &access.RegisterPlatform{Platform: record})
+			}
+			if err != nil {
 				failed = errors.Join(failed, err)
 				continue
 			}
@@ -121,17 +126,17 @@ func (s *Server) importPlatforms(ctx context.Context) error {
 	return failed
 }
 
-// importPlatform registers a new key. Only a new one is checked for its reach, so that a known one stops no node.
-func (s *Server) importPlatform(ctx context.Context, p config.Platform) error {
-	record, err := s.platformOf(p)
+// checkConfiguredKey rejects a key of the configuration that the state lacks, and that is too wide. Such a key is not
+// imported and fails the status, but the node stays ready for all other keys.
+func (s *Server) checkConfiguredKey(p config.Platform) error {
+	if p.Revoked || s.Ledger.InForce().Platforms[p.KeyID] != nil {
+		return nil
+	}
+	k, err := s.platformOf(p)
 	if err != nil {
 		return err
 	}
-	c := &access.RegisterPlatform{Platform: record}
-	if err = s.checkKeyReach(c); err != nil && !p.Revoked {
-		return fmt.Errorf("admin: platform key %s: %w", p.KeyID, err)
-	}
-	return s.applyCommand(ctx, c)
+	return s.checkKeyReach(&access.RegisterPlatform{Platform: k})
 }
 
 // platformOf converts a key of the configuration into a record of the state.

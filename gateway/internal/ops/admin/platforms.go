@@ -16,6 +16,7 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/formats/national"
 	"gongji/gateway/internal/fsm/access"
@@ -24,6 +25,7 @@ import (
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/ops/overview"
 	"gongji/gateway/internal/serving/api"
+	"gongji/gateway/internal/support/finding"
 	"gongji/internal/bilingual"
 )
 
@@ -134,12 +136,21 @@ func (s *Server) recheckKey(pending *access.ActChange) error {
 	return nil
 }
 
-// judgeWideKeys leaves the keys to the leader, because a follower's state may be old.
+// judgeWideKeys judges this node's configuration. It leaves the stored keys to the leader, whose state is current.
 func (s *Server) judgeWideKeys(in ledger.InForce) []admin.Finding {
-	if s.Config.Operators.None || !leader.Leads(s.Log) {
-		return nil
+	var out []admin.Finding
+	for _, p := range s.Config.Platforms {
+		if err := s.checkConfiguredKey(p); err != nil {
+			why := bilingual.Describe(err)
+			out = append(out, fitness.Export(s.Config.NodeID, "platforms",
+				finding.Fail("a key in the configuration is too wide, so it was not imported", "配置中的密钥权限过宽，未被导入").
+					Show(p.KeyID).Fix(why.EN, why.ZH)))
+		}
 	}
-	return overview.JudgeWideKeys(in, s.Now())
+	if s.Config.Operators.None || !leader.Leads(s.Log) {
+		return out
+	}
+	return append(out, overview.JudgeWideKeys(in, s.Now())...)
 }
 
 // checkPlatformName rejects a new key whose platform is not what the officer believes. Request IDs belong to a
