@@ -112,18 +112,6 @@ func TestPendingApprovalHasItsOwnStatusOnRequest(t *testing.T) {
 	}
 }
 
-func TestInitChecksTheRules(t *testing.T) {
-	t.Parallel()
-	const sample = "../internal/formats/rulebook/regions/110000.yaml"
-	for file, want := range map[string]string{writeFile(t, "rules.yaml", "region: 1"): "region", sample: "region 110000"} {
-		_, errs, err := run(t, "region", "init", "510100", "--name", "成都", "--nodes", "a", "--host", "127.0.0.1",
-			"--brokers", "127.0.0.1:9092", "--rules", file, "--out", t.TempDir()+"/new")
-		if !errors.Is(err, command.ErrRefused) || !strings.Contains(errs+err.Error(), want) {
-			t.Errorf("%s: %v, %s", file, err, errs)
-		}
-	}
-}
-
 func TestRulesNeedNoInstitutions(t *testing.T) {
 	t.Parallel()
 	sample, err := os.ReadFile("../internal/formats/rulebook/regions/100000.yaml")

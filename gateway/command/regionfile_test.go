@@ -27,6 +27,7 @@ func TestRegionFileLeavesNothingToChance(t *testing.T) {
 	t.Parallel()
 	f := newFounding(t)
 	f.write("sample.yaml", builtInRules(t, "110000", "", ""))
+	f.write("invalid.yaml", "region: 1")
 	f.write("tuning.yaml", "tuning: {resident_mib: 256}\n")
 	f.write("rest.yaml", "adapter: {kind: rest, rest: {url: 'http://127.0.0.1:1'}}\n")
 	for _, c := range [][3]string{
@@ -34,6 +35,7 @@ func TestRegionFileLeavesNothingToChance(t *testing.T) {
 		{"core: embedded", "core: tuning.yaml", "set adapter.kind"},
 		{"rules: sample\n", "", "set rules to the file"},
 		{"rules: sample", "rules: sample.yaml", "is still the sample"},
+		{"rules: sample", "rules: invalid.yaml", "the rules are invalid"},
 		{"core: embedded", "core: rest.yaml", "sample is only for a trial"},
 		{", institutions: all", "", "institutions"},
 		{"[payments]", "[payments, grants]", "different platforms"},
