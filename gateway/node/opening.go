@@ -8,6 +8,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/finding"
 )
 
@@ -15,14 +16,18 @@ import (
 func (n *Node) checkOpenings(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, peopleWithin)
 	defer cancel()
-	return n.isLeader() && !n.practice && n.exchange.CheckOpenings(ctx) == nil
+	return n.judgesOpenings() && !n.practice && n.exchange.CheckOpenings(ctx) == nil
 }
 
-// listOpenings leaves the finding to the leader, which makes the look-ups.
+// judgesOpenings is true on the leader, which makes the look-ups, and on every node during an upgrade.
+func (n *Node) judgesOpenings() bool {
+	return n.isLeader() || n.ledger.InForce().Format < ledger.FormatResults
+}
+
 func (n *Node) listOpenings() []admin.Finding {
 	today := date.Of(n.deps.Clock())
 	rules, err := n.ledger.InForce().Rules.At(today)
-	if err != nil || !n.isLeader() {
+	if err != nil || !n.judgesOpenings() {
 		return nil
 	}
 	if f := n.exchange.Openings().Judge(rules, today); f.Verdict != finding.Good {

@@ -53,8 +53,10 @@ func (c *Core) Person(ctx context.Context, p adapters.Person) (adapters.Account,
 	switch year := adapters.YearOf(ctx, time.Now()); {
 	case f.Year >= year && (!f.Provisional || c.outside != nil): // The core system has stated a figure.
 	case s.year == year:
-		f.Account = f.InYear(year)
-		f.Opening = s.opening
+		if f.Year != 0 { // Credits without a year count as this year's.
+			f.Account = f.InYear(year)
+		}
+		f.Year, f.Opening, f.Provisional = year, s.opening, true
 	case f.Year >= year:
 		f.Opening = f.estimateOpening(year, s.taken)
 	}

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gongji/consensus"
@@ -28,6 +29,7 @@ const (
 	pagesPerSecond = 50
 	askEvery       = 200 * time.Millisecond
 	askCoreEvery   = 10 * time.Second
+	coreReadyFor   = 10 * time.Minute
 )
 
 // Deps are what an Upgrader works with.
@@ -49,7 +51,8 @@ type Upgrader struct {
 	mu      sync.Mutex
 	waiting []string // members that keep the version from rising
 
-	coreAskedAt time.Time // when IsCoreReady has last said no; zero unless this node leads and waits for that
+	isCoreReady atomic.Pointer[bool] // nil until IsCoreReady was asked
+	askCoreAt   time.Time            // Only Run uses it.
 }
 
 // New makes an upgrader, and starts nothing.
@@ -61,7 +64,9 @@ func (u *Upgrader) Version() int { return max(u.Ledger.InForce().Format, ledger.
 // Announce returns the highest effects version that this node agrees to. With upgrade.hold, it agrees to none while
 // the gate is closed, because the other members would take a lower number for an older program.
 func (u *Upgrader) Announce() int {
-	switch {
+	switch isReady := u.isCoreReady.Load(); {
+	case u.IsCoreReady != nil && isOpen(u.Ledger) && (isReady == nil || !*isReady):
+		return u.Version()
 	case !u.Config.Hold:
 		return ledger.FormatNewest
 	case isOpen(u.Ledger):
@@ -83,11 +88,12 @@ func (u *Upgrader) Run(ctx context.Context) error {
 		}
 		lead, changed := u.Log.Leadership()
 		if done || target < ledger.FormatServed {
+			u.askCore(ctx)
 			announced := u.Ask(ctx)
 			if err = u.checkStart(ctx, announced); err != nil {
 				return err
 			}
-			target = u.awaitCore(ctx, u.chooseVersion(announced), lead.Leader)
+			target = u.limitVersion(u.chooseVersion(announced))
 		}
 		if target > 0 && lead.Leader {
 			u.proposePage(ctx, target)
@@ -154,39 +160,29 @@ func (u *Upgrader) chooseVersion(announced map[string]int) int {
 	return agreed
 }
 
-// awaitCore lowers the version that the members agree to while the core system is not ready for it. A region behind
-// the gate gets a version at which it serves, because only then can it ask. A new region has no bills to protect.
-func (u *Upgrader) awaitCore(ctx context.Context, agreed int, leads bool) int {
-	if agreed <= ledger.FormatServed || u.IsCoreReady == nil || !leads {
-		u.setCoreAskedAt(time.Time{})
-		return agreed
+// askCore renews isCoreReady. Every node asks, because each has its own queries.
+func (u *Upgrader) askCore(ctx context.Context) {
+	if u.IsCoreReady == nil || u.Config.Hold || !isOpen(u.Ledger) || time.Now().Before(u.askCoreAt) {
+		return
 	}
-	if !isOpen(u.Ledger) {
-		if isBlank, _ := leader.ReadOwnState(u.Log, u.Ledger, ledger.View.IsBlank); isBlank {
-			return agreed
-		}
-		return ledger.FormatServed
+	isReady, wait := u.IsCoreReady(ctx), askCoreEvery
+	if isReady {
+		wait = coreReadyFor
 	}
-	if time.Since(u.coreAskedAt) < askCoreEvery { // Only this goroutine writes it.
-		return 0
-	}
-	if u.IsCoreReady(ctx) {
-		return agreed
-	}
-	u.setCoreAskedAt(time.Now())
-	return 0
+	u.isCoreReady.Store(&isReady)
+	u.askCoreAt = time.Now().Add(wait)
 }
 
-func (u *Upgrader) setCoreAskedAt(at time.Time) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.coreAskedAt = at
-}
-
-func (u *Upgrader) waitsForCore() bool {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	return !u.coreAskedAt.IsZero()
+// limitVersion stops a region behind the gate at the version at which it serves, because only then can it ask its core
+// system. A new region has no bills to protect.
+func (u *Upgrader) limitVersion(agreed int) int {
+	if u.IsCoreReady == nil || isOpen(u.Ledger) {
+		return agreed
+	}
+	if isBlank, _ := leader.ReadOwnState(u.Log, u.Ledger, ledger.View.IsBlank); isBlank {
+		return agreed
+	}
+	return min(agreed, ledger.FormatServed)
 }
 
 func (u *Upgrader) nameWaiting() string {
@@ -197,7 +193,7 @@ func (u *Upgrader) nameWaiting() string {
 
 // ListWarnings says what the upgrade of a serving region waits for.
 func (u *Upgrader) ListWarnings() []string {
-	if u.waitsForCore() && u.Version() < ledger.FormatNewest {
+	if isReady := u.isCoreReady.Load(); isReady != nil && !*isReady && u.Version() < ledger.FormatNewest {
 		return []string{"the upgrade finishes when the core system returns this year's opening balances: see gateway " +
 			"status / 核心系统返回本年度的年初余额后，升级才会完成：见 gateway status"}
 	}

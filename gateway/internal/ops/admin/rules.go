@@ -124,16 +124,18 @@ func (s *Server) setRules(w http.ResponseWriter, r *http.Request) (any, error) {
 	return s.proposeRules(r, rules.EffectiveFrom, c, s.foreseeRules(&rules))
 }
 
-// requireOpenings rejects rules whose quotas the core system cannot support. While it is unavailable, a region that
-// already depends on opening balances can still change its rules.
+// requireOpenings rejects rules whose quotas the core system cannot support. A version that keeps the quotas in force
+// passes, so that a fault of the core system does not block other changes.
 func (s *Server) requireOpenings(ctx context.Context, next *policy.Rules) error {
-	if !next.UsesOpening() {
+	today := date.Of(s.Now())
+	current, none := s.Ledger.InForce().Rules.At(today)
+	if !next.UsesOpening() || none == nil && next.AnnualShare == current.AnnualShare &&
+		next.CarriedOver == current.CarriedOver && slices.Equal(next.PurposeShares, current.PurposeShares) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	today, err := date.Of(s.Now()), s.Exchange.CheckOpenings(ctx)
-	if current, none := s.Ledger.InForce().Rules.At(today); err != nil && none == nil && !current.UsesOpening() {
+	if err := s.Exchange.CheckOpenings(ctx); err != nil && none == nil && !current.UsesOpening() {
 		return refuse(code.CoreUnavailable)
 	}
 	if f := s.Exchange.Openings().Judge(next, today); f.Verdict == finding.Failed {

@@ -3,6 +3,7 @@ package exchange
 // This file notices a core system that does not return the year's opening balances.
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
@@ -45,7 +46,8 @@ func (s *Exchange) Openings() fitness.Openings {
 	return s.openings.Openings
 }
 
-// CheckOpenings renews Openings. It looks up the remembered account, and then one payer.
+// CheckOpenings renews Openings. It looks up the remembered account, and then one payer, or before the
+// upgrade a whole sample.
 func (s *Exchange) CheckOpenings(ctx context.Context) error {
 	if s.Core == nil {
 		return nil
@@ -62,12 +64,17 @@ func (s *Exchange) CheckOpenings(ctx context.Context) error {
 		_, _, _ = s.coreFacts(ctx, owner) // After an error, the account stays remembered.
 	}
 	sample, err := leader.ReadOwnState(s.Log, s.Ledger, s.samplePeople)
+	isUpgraded, hasResponse := s.Ledger.InForce().Format >= ledger.FormatResults, false
 	for _, sealed := range sample {
-		var f personFinding
-		f, err = s.findInCore(ctx, sealed)
-		if f.standing.Known && policy.CheckPayer(f.standing.Scheme, f.standing.Status) == nil {
+		f, failed := s.findInCore(ctx, sealed)
+		err, hasResponse = cmp.Or(failed, err), hasResponse || failed == nil
+		mayPay := f.standing.Known && policy.CheckPayer(f.standing.Scheme, f.standing.Status) == nil
+		if mayPay && (isUpgraded || s.Openings().Account != nil) {
 			break
 		}
+	}
+	if hasResponse && ctx.Err() == nil { // One broken account does not count.
+		return nil
 	}
 	return err
 }
