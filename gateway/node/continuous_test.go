@@ -217,6 +217,7 @@ func TestRestoreRefusesBadLogAndLeavesFolderUsable(t *testing.T) {
 	}
 	r.must(os.RemoveAll(r.cfg.DataDir))
 	r.restoreNode(r.testNode, backup.ErrBeyondEnd, "--index=1000000")
+	r.cfg.Keys = r.locateKeys()
 	r.cfg.Region = string(beijing)
 	r.restoreNode(r.testNode, backup.ErrOtherRegion)
 	r.cfg.Region = string(shanghai)
