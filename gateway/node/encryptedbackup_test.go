@@ -199,7 +199,7 @@ func TestDataKeyIsNotDestroyedWhileABackupNeedsIt(t *testing.T) {
 	r.destroyDataKey(old)
 	for _, dir := range []string{r.dir, second} {
 		active := must(r.f.keys.Regions[shanghai].Ring.Current("data"))
-		if len(must(filepath.Glob(dir+"/encrypted/keys/*"+active))) != 1 {
+		if len(must(filepath.Glob(dir+"/encrypted/keys/*"+active+".*"))) == 0 {
 			t.Errorf("the active key does not open %s", dir)
 		}
 	}

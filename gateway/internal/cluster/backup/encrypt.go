@@ -183,12 +183,17 @@ func (e *encryptedStore) putFile(ctx context.Context, key string, in io.Reader, 
 
 // getFile writes only bytes that it has authenticated. Additional errors: ErrDamaged, ErrLocked, ErrOtherRegion.
 func (e *encryptedStore) getFile(ctx context.Context, key string, out io.Writer, limit int64) error {
-	if !staysReadable(key) {
-		if found, err := e.getEncrypted(ctx, key, out, limit); found {
-			return err
-		}
+	if staysReadable(key) {
+		return e.raw.getFile(ctx, key, out, limit)
 	}
-	return e.raw.getFile(ctx, key, out, limit)
+	found, err := e.getEncrypted(ctx, key, out, limit)
+	if found && !errors.Is(err, ErrLocked) { // Keys that open no backup key still restore the plaintext of their time.
+		return err
+	}
+	if plain := e.raw.getFile(ctx, key, out, limit); !found || !errors.Is(plain, fs.ErrNotExist) {
+		return plain
+	}
+	return err
 }
 
 // getEncrypted returns false if the file has no encrypted form.

@@ -21,6 +21,7 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/lists"
 )
 
 // regionKeys are the data keys of a site, and its format.
@@ -191,7 +192,7 @@ func TestAnyCopyOfTheKeysOpensTheBackup(t *testing.T) {
 				must(s.t, k.ring.Destroy(old, crypto.Order{Who: "test", Reason: "rotated"}))
 				s.reopen(s.dir, k.of(before)).wantRestore("a 14")
 				s.reopen(s.dir, k.of(k.ring)).wantRestore("a 14")
-				if files := s.glob("encrypted/keys/*"); len(files) != 4 || len(s.listPlaintext()) > 0 {
+				if files := s.glob("encrypted/keys/*"); len(files) != 8 || len(s.listPlaintext()) > 0 {
 					s.t.Errorf("the target has %q and %q", files, s.listPlaintext())
 				}
 			})
@@ -234,7 +235,7 @@ func TestNothingIsEncryptedWithoutAStoredKey(t *testing.T) {
 		for _, change := range []func() error{
 			func() error { return os.Remove(folder) },
 			func() error { return os.RemoveAll(folder) },
-			func() error { return makeFile(s.glob("encrypted/keys/*")[0]) },
+			func() error { return errors.Join(lists.Map(s.glob("encrypted/keys/*"), makeFile)...) },
 		} {
 			must(s.t, change())
 			<-time.After(6 * time.Minute)

@@ -1,9 +1,10 @@
 package backup
 
-// This file keeps the key that encrypts a target. The target has one small file for each data key of the region, with
-// the backup key wrapped under it, so any copy of the region's keys opens it. These files are never removed, and a file
-// is replaced only if it is corrupted. The stores have no lock, so two nodes that begin at once may each create a
-// backup key. That is harmless: both keys are kept in the same way, and each encrypted file names its own.
+// This file keeps the key that encrypts a target. It is stored there wrapped under each data key of the region, so
+// any copy of the region's keys opens it. Each wrapped key has two files, because one corrupted byte would otherwise
+// cost all backups. They are never removed, and are replaced only if they are corrupted. The stores have no lock, so
+// two nodes that begin at once may each create a backup key. That is harmless: both keys are kept in the same way, and
+// each encrypted file names its own.
 
 import (
 	"bytes"
@@ -45,7 +46,7 @@ const (
 )
 
 // wrappedPattern matches the name of a wrapped key: the backup key's ID, the region, and the data key's ID.
-var wrappedPattern = regexp.MustCompile(`^` + wrappedFolder + `/([0-9a-f]{32})-(\w*)-([\w-]+)$`)
+var wrappedPattern = regexp.MustCompile(`^` + wrappedFolder + `/([0-9a-f]{32})-(\w*)-([\w-]+)\.[ab]$`)
 
 // keyID is the time of a backup key's creation, and random bytes.
 type keyID [keyIDSize]byte
@@ -238,7 +239,8 @@ func (e *encryptedStore) openKeys(ctx context.Context, ring crypto.KeyRing) erro
 			return err
 		}
 	}
-	if len(e.copyOpened()) == 0 {
+	needsKey, err := e.needsNewKey(ctx, all)
+	if needsKey && err == nil {
 		var id keyID
 		secret := make([]byte, secretSize)
 		_, _ = rand.Read(secret) // It never fails.
@@ -246,17 +248,34 @@ func (e *encryptedStore) openKeys(ctx context.Context, ring crypto.KeyRing) erro
 		binary.BigEndian.PutUint64(id[:], uint64(e.now().UnixMicro())) //nolint:gosec // it only orders keys
 		e.remember(id, secret)
 	}
-	return nil
+	return err
+}
+
+// needsNewKey reports whether no opened key may encrypt new files. A target without backups does not adopt a key that
+// was copied in with the archives, if a destroyed data key opens it. That data key may have been stolen.
+func (e *encryptedStore) needsNewKey(ctx context.Context, all map[keyID][]wrappedKey) (bool, error) {
+	opened, gone := e.copyOpened(), e.readInForce().Destructions
+	for id := range opened {
+		if !slices.ContainsFunc(all[id], func(f wrappedKey) bool { return gone[f.dataKey] != nil }) {
+			return false, nil
+		}
+	}
+	sizes, err := listOutsideLog(ctx, e.listFiles)
+	return len(opened) == 0 || len(backupNames(sizes)) == 0, err
 }
 
 func (e *encryptedStore) wrapKey(ctx context.Context, ring crypto.KeyRing, id keyID, dataKeys []string) error {
 	secret := e.copyOpened()[id]
+	var files []wrappedKey
 	for _, dataKey := range dataKeys {
-		f := wrappedKey{name: fmt.Sprintf("%s/%x-%s-%s", wrappedFolder, id, e.Region, dataKey), dataKey: dataKey}
+		name := fmt.Sprintf("%s/%x-%s-%s", wrappedFolder, id, e.Region, dataKey)
+		files = append(files, wrappedKey{name + ".a", e.Region, dataKey}, wrappedKey{name + ".b", e.Region, dataKey})
+	}
+	for _, f := range files {
 		if there, _ := e.readWrapped(ctx, ring, f); subtle.ConstantTimeCompare(there, secret) == 1 {
 			continue
 		}
-		sealed, err := ring.Seal(dataKey, secret, []byte(wrappedContext+f.name))
+		sealed, err := ring.Seal(f.dataKey, secret, []byte(wrappedContext+f.name))
 		if err == nil {
 			err = e.raw.putFile(ctx, f.name, bytes.NewReader(sealed), int64(len(sealed)))
 		}

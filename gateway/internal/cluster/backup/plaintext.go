@@ -47,6 +47,21 @@ func (t *Target) listSharedPlaintext(ctx context.Context) (map[string]int64, err
 	return sizes, nil
 }
 
+// forgetCorrupted reads the known archives before they are first encrypted, so that the node replaces a corrupted one.
+func (j *job) forgetCorrupted(ctx context.Context) error {
+	if !j.store.encrypts() || j.before == nil || j.before.Encrypted {
+		return nil
+	}
+	for name, f := range j.known {
+		if err := j.fetchFile(ctx, j.before, f, io.Discard); isUnreadable(err) {
+			delete(j.known, name)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // encryptShared gives each file of a new backup an encrypted copy.
 func (j *job) encryptShared(ctx context.Context) error {
 	if !j.m.Encrypted {
@@ -176,28 +191,31 @@ func (t *Target) FindPlaintext(ctx context.Context, good *Manifest, keep *Keep) 
 	if err != nil {
 		return nil, err
 	}
-	hasData := func(key string) bool { return sharedPattern.MatchString(key) || segmentPattern.MatchString(key) }
+	hasData := func(key string) bool {
+		top, _, _ := strings.Cut(key, "/")
+		return sharedPattern.MatchString(key) || segmentPattern.MatchString(key) || namePattern.MatchString(top)
+	}
 	if len(backupNames(plain)) == 0 && !slices.ContainsFunc(lists.Keys(plain), hasData) {
 		return nil, nil //nolint:nilnil // all is encrypted
 	}
-	if keep == nil {
-		return &admin.Plaintext{}, nil
+	unchecked, err := t.listUnchecked(ctx)
+	isMarked := func(s span) bool { return slices.ContainsFunc(lists.Keys(plain), s.hasSegment) }
+	if err != nil || keep == nil || slices.ContainsFunc(unchecked, isMarked) {
+		return &admin.Plaintext{}, err
 	}
-	until, err := t.findLastExpiry(ctx, good, *keep, backupNames(plain))
+	until, err := t.findLastExpiry(ctx, good, *keep, backupNames(plain), unchecked)
 	return &admin.Plaintext{Until: until}, err
 }
 
 // findLastExpiry returns when Thin will have removed some backups, or the zero time if it never removes one of them.
-func (t *Target) findLastExpiry(ctx context.Context, good *Manifest, keep Keep, names []string) (time.Time, error) {
+func (t *Target) findLastExpiry(
+	ctx context.Context, good *Manifest, keep Keep, names []string, unchecked []span,
+) (time.Time, error) {
 	sizes, err := t.listBackupFiles(ctx)
 	if err != nil {
 		return time.Time{}, err
 	}
 	all, _, err := t.readManifests(ctx, sizes)
-	if err != nil {
-		return time.Time{}, err
-	}
-	unchecked, err := t.listUnchecked(ctx)
 	if err != nil {
 		return time.Time{}, err
 	}

@@ -129,6 +129,12 @@ func (j *job) readTarget(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	isLocked := func(u unreadable) bool { return errors.Is(u.cause, ErrLocked) }
+	if i := slices.IndexFunc(unread, isLocked); i >= 0 && j.m.Version == manifestVersion &&
+		!slices.ContainsFunc(all, func(m *Manifest) bool { return m.Encrypted }) { // The leader must continue instead.
+		return bilingual.Errorf("%w\nIf that data key was destroyed, back up to a new folder",
+			"如果该数据密钥已销毁，请备份到新的目录", unread[i].cause)
+	}
 	if j.m.warnUnreadable(unread); len(all) == 0 {
 		return j.checkOwnerKnown(ctx, unread)
 	}
@@ -139,7 +145,7 @@ func (j *job) readTarget(ctx context.Context) error {
 	j.vouched = map[string]bool{}
 	for _, m := range all {
 		for _, f := range m.State {
-			j.vouched[f.SHA256] = j.vouched[f.SHA256] || m.Version == shippedVersion
+			j.vouched[f.SHA256] = j.vouched[f.SHA256] || m.Version == shippedVersion && m.Encrypted == j.store.encrypts()
 		}
 	}
 	return nil
@@ -226,6 +232,9 @@ func (j *job) collectArchives(ctx context.Context, s consensus.Snapshot) error {
 		return explainDisk(archive.KindAudit, err)
 	}
 	if j.m.deletion, err = j.findOwnDeletion(ctx, s); err != nil {
+		return err
+	}
+	if err = j.forgetCorrupted(ctx); err != nil {
 		return err
 	}
 	names := slices.Collect(maps.Keys(j.known))

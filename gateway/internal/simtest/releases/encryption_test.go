@@ -58,7 +58,7 @@ func TestBackupsSurviveTheEncryption(t *testing.T) {
 
 // destroyDataKey rotates Beijing's data key, and waits until the old one is destroyed.
 func (f *federation) destroyDataKey() {
-	f.operate("keys", "rotation", "start", "data")
+	f.operate("keys", "rotation", "start", "data", "--operator", "li")
 	var old string
 	f.await(func() error {
 		r := readAdmin[admin.KeysAtRest](f, beijing, "keys/rotation").Rotation
