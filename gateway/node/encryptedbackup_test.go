@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"io"
 	"io/fs"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -20,6 +21,8 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"gongji/consensus"
+	"gongji/crypto"
+	"gongji/crypto/keyfile"
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/cluster/backup"
@@ -38,10 +41,30 @@ func readFiles(dir string) map[string][]byte {
 	return files
 }
 
+// newSearchedRegion is Shanghai with a payer in Beijing, so that its evidence has the digests of identities.
+func newSearchedRegion(t *testing.T, useTarget func(*backupDrill)) *shippingRegion {
+	t.Helper()
+	f := newTestbed(t, beijing, shanghai)
+	payer, child := newInsured(beijing, 1, "郑一", "5000.00"), newInsured(shanghai, 2, "郑二", "0.00")
+	child.Scheme = "390"
+	peer, r := f.newNodes(beijing, 1, payer), &shippingRegion{nodes: f.newNodes(shanghai, 1, child)}
+	r.backupDrill = &backupDrill{testNode: r.nodes[0], t: t}
+	useTarget(r.backupDrill)
+	r.cfg.Backup.Target, r.deps.Tuning.TrailingLogs = r.target, 10_000
+	if len(r.flags) > 0 {
+		r.cfg.Backup.S3File = r.flags[1]
+	}
+	startAll(t, r.testNode, peer[0])
+	r.family = household{payer: personOf(beijing, payer), child: personOf(shanghai, child)}
+	r.family.createGrant(t, dial(t, peer...), r.family.payer)
+	awaitShipped(t, r.nodes)
+	return r
+}
+
 // TestBackupInAFolderTellsNothing.
 func TestBackupInAFolderTellsNothing(t *testing.T) {
 	t.Parallel()
-	r := newShippingRegion(t, 1, (*backupDrill).useFolder)
+	r := newSearchedRegion(t, (*backupDrill).useFolder)
 	r.checkEncryption(func() map[string][]byte { return readFiles(r.dir) })
 }
 
@@ -49,7 +72,7 @@ func TestBackupInAFolderTellsNothing(t *testing.T) {
 func TestBackupInRealS3TellsNothing(t *testing.T) {
 	t.Parallel()
 	store, address := startSeaweed(t)
-	r := newShippingRegion(t, 1, func(d *backupDrill) {
+	r := newSearchedRegion(t, func(d *backupDrill) {
 		d.target, d.flags = "s3://backups/sh", []string{"--s3-file", writeS3File(t, address, "synthetic")}
 	})
 	r.checkEncryption(func() map[string][]byte {
@@ -66,7 +89,11 @@ func TestBackupInRealS3TellsNothing(t *testing.T) {
 func (r *shippingRegion) checkEncryption(readTarget func() map[string][]byte) {
 	bill := r.family.newBill("visit-of-the-child")
 	bill.Amount, bill.Confirm = "123.45", client.ConfirmAuto
-	r.paid = append(r.paid, must(dial(r.t, r.nodes...).CreatePayment(r.t.Context(), bill)).PaymentID)
+	paid := must(dial(r.t, r.nodes...).CreatePayment(r.t.Context(), bill))
+	if r.paid = append(r.paid, paid.PaymentID); paid.Held != bill.Amount {
+		r.t.Fatalf("the payment is %+v", paid)
+	}
+	pieces := r.readPieces() // The evidence then leaves the state for an archive.
 	r.dropArchives()
 	r.take(nil, "--now")
 	older := r.copyKeys("older")
@@ -75,7 +102,7 @@ func (r *shippingRegion) checkEncryption(readTarget func() map[string][]byte) {
 	r.pay(r.nodes)
 	r.take(nil, "--now", "--keep-all")
 	awaitShipped(r.t, r.nodes)
-	pieces := r.readPieces()
+	maps.Copy(pieces, r.readPieces())
 	r.stop()
 
 	texts := []string{bill.Institution.Code, bill.Purpose, bill.VisitID, bill.Amount, bill.Bill.Total, r.paid[0]}
@@ -146,6 +173,9 @@ func (r *shippingRegion) readPieces() map[piece]bool {
 func searchFiles(files map[string][]byte, texts []string, pieces map[piece]bool) []string {
 	var found []string
 	for name, content := range files {
+		if strings.HasPrefix(name, "encrypted/keys/") { // It begins with the same salt as the identities under that key.
+			content = content[keyfile.Overhead-crypto.TagSize:]
+		}
 		for _, data := range append(leaktest.Unpack(content), content) {
 			for _, text := range texts {
 				if bytes.Contains(data, []byte(text)) || strings.Contains(name, text) {

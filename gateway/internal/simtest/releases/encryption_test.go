@@ -5,6 +5,7 @@ package releases_test
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -68,10 +69,13 @@ func (f *federation) destroyDataKey() {
 		old = r.Old
 		return nil
 	})
-	f.operate("keys", "cluster", "destroy", old, "--reason", "rotated")
-	f.await(func() error {
+	f.await(func() error { // The command would ask for a confirmation on a terminal.
+		response, err := http.Post(f.findLeader(beijing).admin+"/admin/v1/keyring/"+old+"/destroy", "application/json",
+			strings.NewReader(`{"id":"`+old+`","reason":"rotated"}`))
+		f.must(err)
+		f.must(response.Body.Close())
 		if keys := fmt.Sprint(readAdmin[admin.Keyring](f, beijing, "keyring")); strings.Contains(keys, old) {
-			return fmt.Errorf("the keys are %s", keys)
+			return fmt.Errorf("after the response %s, the keys are %s", response.Status, keys)
 		}
 		return nil
 	})
