@@ -14,7 +14,7 @@ import (
 const (
 	awaitingFile   = "awaiting-restore" // the restore command accepts a folder that has it
 	supersededFile = "superseded"
-	restoredFile   = "restored"
+	restoredFile   = "filled-by-restore" // not "restored", in which the log keeps its restore point
 )
 
 // PracticeFile marks the folder of a practice restore.
