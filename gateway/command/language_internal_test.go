@@ -120,6 +120,7 @@ var verbatim = []string{
 	"\n# The federation's", "  - id: ", "# ADMIN: ", `{"done"`, "key module", "asked by a session",
 	"^(.*?)field (.*) ", "yaml: ", "404 page ", "%s: ok: %s, prepared ", "person / ", "body / ",
 	"  gateway region join ", "the setup is waiting", "%d rows are invalid", " (errors not shown",
+	"Client sent an HTTP request ",
 }
 
 // findUntranslated returns a line for each literal that a user would see in only one language.

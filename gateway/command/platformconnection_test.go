@@ -76,6 +76,58 @@ func TestPlatformCallKnowsWhatWasSent(t *testing.T) {
 	r.check(err)
 }
 
+// TestPlatformCallSuspectsTheAddress (R-47): a response that no gateway sends leads to the likely fix. It may also be
+// a proxy's, so the outcome stays unknown.
+func TestPlatformCallSuspectsTheAddress(t *testing.T) {
+	t.Parallel()
+	r := &trial{t: t, dir: t.TempDir()}
+	for _, status := range []int{http.StatusBadRequest, http.StatusNotFound} {
+		other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Retry-After", "3600") // ends the retries
+			w.WriteHeader(status)
+		}))
+		t.Cleanup(other.Close)
+		if _, err := r.want("platforms call GET /v1/info --url "+other.URL, "https:// .* listen.api",
+			"outcome is unknown"); err == nil {
+			t.Errorf("status %d is a success", status)
+		}
+	}
+}
+
+// TestStaffLearnHowToReachTLS (R-47): the errors of an http:// address and of a missing ca.crt name fixes that work.
+func TestStaffLearnHowToReachTLS(t *testing.T) {
+	t.Parallel()
+	r := &trial{t: t, dir: t.TempDir()}
+	node := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, `{"region":"310000","node":"n"}`)
+	}))
+	node.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
+	node.StartTLS()
+	defer node.Close()
+	profiles := r.path("profiles.yaml")
+	p := command.Program{Stdout: io.Discard, Stderr: io.Discard}
+	p.LookupEnv = func(name string) (string, bool) {
+		value, isSet := map[string]string{"GONGJI_PROFILE_FILE": profiles}[name]
+		return value, isSet
+	}
+	wantAdvice := func(address, line, advice string) {
+		t.Helper()
+		profile := "default: li\nprofiles: {li: {admin: '" + address + "', name: li, key: li, session: li.session}}"
+		r.check(os.WriteFile(profiles, []byte(profile), 0o600))
+		if err := p.Run(t.Context(), strings.Fields(line)); err == nil || !strings.Contains(err.Error(), advice) {
+			t.Errorf("%s: no %q in: %v", line, advice, err)
+		}
+	}
+	for _, line := range []string{"region approve", "status"} {
+		wantAdvice(strings.Replace(node.URL, "https:", "http:", 1), line,
+			"https://. Correct --admin, or the line admin of your profile in "+profiles)
+	}
+	wantAdvice(node.URL, "status", "ca.crt from a security officer. Put it next to your profile's key folder")
+	authority := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: node.Certificate().Raw})
+	r.check(os.WriteFile(r.path("ca.crt"), authority, 0o600))
+	r.check(p.Run(t.Context(), []string{"whoami"}))
+}
+
 // TestPlatformCheckConvertsKey (R-47): the check fails for a key file that the clients reject, and its fix works.
 func TestPlatformCheckConvertsKey(t *testing.T) {
 	t.Parallel()

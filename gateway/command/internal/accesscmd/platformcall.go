@@ -103,6 +103,11 @@ func (c *platformConnection) watchConnections(
 			}
 		},
 	}))
+	if errors.Is(err, client.ErrAnswer) {
+		return errors.Join(err, bilingual.Errorf(
+			"--url may be wrong: before you retry, check that it begins with https:// and has the port of listen.api",
+			"--url 可能有误：重试之前，请确认它以 https:// 开头，且端口为 listen.api 的端口"))
+	}
 	if !errors.Is(err, client.ErrUnanswered) || connected.Load() {
 		return err
 	}

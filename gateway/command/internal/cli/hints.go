@@ -3,9 +3,11 @@ package cli
 // This file adds advice that only the command line can give to a node's error responses.
 
 import (
+	"cmp"
 	"strings"
 
 	"gongji/gateway/internal/domain/code"
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -69,4 +71,13 @@ func (r Remote) adviseScheme(err error) error {
 		return err
 	}
 	return Errorf("%w\nBegin the --admin address with http:// or https://. / --admin 地址须以 http:// 或 https:// 开头。", err)
+}
+
+// DemandHTTPS returns the error for an http:// address of a node that uses TLS.
+func (p *Program) DemandHTTPS() error {
+	return bilingual.Errorf(
+		"the node's address must begin with https://. Correct --admin, or the line admin of your profile in %s. "+
+			"You do not need to enroll again",
+		"节点地址须以 https:// 开头。请更正 --admin，或更正 %s 中您的连接配置的 admin 一行，无须重新登记",
+		cmp.Or(p.ProfilePath(), "profiles.yaml"))
 }

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -268,6 +269,11 @@ func (r Remote) sendRequest(ctx context.Context, c Call, token string) (*http.Re
 		return nil, Errorf("cannot reach the node %s through the proxy %s: %w\nCheck the node and the proxy. To connect "+
 			"directly, add %s to no_proxy.", r.Admin, proxied.Proxy, proxied.Cause, proxied.Host)
 	}
+	if _, isUnknown := errors.AsType[x509.UnknownAuthorityError](err); isUnknown && r.CA == "" {
+		return nil, bilingual.Errorf("cannot reach the node: %w\nGet the region's ca.crt from a security officer. "+
+			"Put it next to your profile's key folder, or specify it with --ca.",
+			"无法连接节点：%w\n请向安全管理员索取统筹区的 ca.crt，放在连接配置的密钥目录旁边，或用 --ca 指定。", err)
+	}
 	if err != nil {
 		return nil,
 			r.adviseScheme(Errorf("cannot reach the node: %w\nCheck that the node is running, and check --admin and --ca. "+
@@ -316,6 +322,9 @@ func (p *Program) PrintRefusal(status string, data []byte) error {
 	if bytes.HasPrefix(data, []byte("404 page not found")) {
 		return RefusedErrorf("%s: the node does not have this endpoint: set --admin to the listen.admin address of a "+
 			"node of this version / 没有此接口，请指定同版本节点的 listen.admin", status)
+	}
+	if bytes.HasPrefix(data, []byte("Client sent an HTTP request to an HTTPS server")) {
+		return WithStatus(ErrRefused, p.DemandHTTPS())
 	}
 	var refused admin.Problems
 	if json.Unmarshal(data, &refused) != nil || len(refused.Problems) == 0 {

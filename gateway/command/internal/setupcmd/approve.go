@@ -44,9 +44,12 @@ func (c *regionApprove) Run(ctx context.Context, p *cli.Program) error {
 		return err
 	}
 	url := strings.TrimSuffix(cmp.Or(c.Admin, profile.Admin), "/")
-	if !strings.HasPrefix(url, "https://") || c.RecoveryKey == "" && profile.Key == "" {
+	if url == "" || c.RecoveryKey == "" && profile.Key == "" {
 		return cli.UsageErrorf("enroll with gateway operators enroll --officer --admin https://HOST:18001 first, or use " +
 			"--recovery-key and --admin / 请先用 gateway operators enroll --officer --admin 登记，或使用 --recovery-key 和 --admin")
+	}
+	if !strings.HasPrefix(url, "https://") {
+		return cli.UsageErrorf("%w", p.DemandHTTPS())
 	}
 	progress, err := awaitAddresses(ctx, p, url)
 	if err != nil {
