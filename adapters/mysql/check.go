@@ -26,11 +26,12 @@ func (t *tx) Check(ctx context.Context, trial func(do func() error) error) ([]st
 	}
 	var all []string
 	for _, form := range sqlcore.StatementForms(hasPremiums(t.d.region)) {
-		for i := range t.d.region[form.Field] {
+		for i, s := range t.d.region[form.Field] {
 			err := trial(func() error {
 				wrong, failed := t.tryWithoutAccount(ctx, form, i)
 				if wrong != "" {
 					all = append(all, "adapter.mysql."+form.Field+" "+wrong)
+					all = append(all, sqlcore.ExplainPunctuation("adapter.mysql."+form.Field, s.sql)...)
 				}
 				return failed
 			})

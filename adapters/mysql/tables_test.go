@@ -180,6 +180,7 @@ func TestWrongStatementIsExplainedAtStart(t *testing.T) {
 		for _, c := range [][3]string{
 			{"certno =", "number =", "account fails in query 1: Error 1054"},
 			{"SET balc", "SETT balc", "take fails in query 1: Error 1064"},
+			{"AS account,", "AS account，", "account: the query has the character ，(U+FF0C)"},
 			{"INTO flow", "INTO missing", "grant the gateway's user"},
 			{"stas AS status", "stas", "returns no column status"},
 			{"FLOOR(balc * 100)", "balc", "integer amount in fen"},

@@ -30,7 +30,10 @@ func (t *tx) Check(ctx context.Context, trial func(do func() error) error) ([]st
 	for _, form := range sqlcore.StatementForms(t.d.accounts.hasPremiums()) {
 		err = trial(func() error {
 			wrong, failed := t.checkStatement(ctx, form)
-			all = append(all, wrong...)
+			if len(wrong) > 0 {
+				sql, _ := t.d.accounts.statement(form.Field)
+				all = slices.Concat(all, wrong, sqlcore.ExplainPunctuation("adapter.postgres."+form.Field, sql))
+			}
 			return failed
 		})
 		if err != nil {

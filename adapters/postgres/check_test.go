@@ -48,6 +48,12 @@ func TestWrongStatements(t *testing.T) { //nolint:tparallel // the accounts are 
 			},
 			"its WHERE must compare the account with $1",
 		},
+		"full-width comma after harmless ones": {
+			func(s *postgres.Statements) {
+				s.Account = "/* 账户； */ -- 账户。\n" + strings.Replace(s.Account, "AS name,", `AS name, '（' AS "）", 1 AS one，`, 1)
+			},
+			"adapter.postgres.account: the query has the character ，(U+FF0C)",
+		},
 		"no name": {
 			func(s *postgres.Statements) { s.Account = strings.Replace(s.Account, "AS name", "AS psn", 1) },
 			"returns no column name",
@@ -134,6 +140,18 @@ func TestRehearsal(t *testing.T) {
 		!strings.Contains(err.Error(), "write $2::bigint / 100.0") {
 		t.Errorf("%v", err)
 	}
+	r.wantBalance(t, 5000)
+	wantError(t, core.Probe(t.Context()), adapters.ErrUnavailable, "write $2::bigint / 100.0")
+}
+
+// TestTakeWithoutFactor (R-47): no money moves, and the probe, which gateway status shows, names the fix.
+func TestTakeWithoutFactor(t *testing.T) {
+	t.Parallel()
+	r := newRegion(t)
+	s := testStatements()
+	s.Take = strings.Replace(s.Take, " / 100.0", "", 1)
+	core := r.openCore(t, s)
+	wantError(t, holdFen(t.Context(), core, "h", 1), adapters.ErrUnavailable, "changed the balance by -100 fen")
 	r.wantBalance(t, 5000)
 	wantError(t, core.Probe(t.Context()), adapters.ErrUnavailable, "write $2::bigint / 100.0")
 }

@@ -98,7 +98,7 @@ bank:
   account: "9999000000110000"
   holder: 示例医保基金专户 # 户名
   name: 示例银行
-core_sample: {id_number: "110105198506140019", name: "刘洋", balance: "5000.00"}
+core_sample: {id_number: "110105198506140019", name: "刘洋", balance: "5000.00", opening: "5000.00"}
 platforms:
   - {request: hospital.request, roles: [payments], institutions: [H11000000001, H11000000002]}`
 	punctuatedConfig = `region: "110000"

@@ -12,11 +12,12 @@ import (
 	"testing"
 
 	"gongji/adapters/postgres/pgtest"
+	"gongji/gateway/corecheck"
 	"gongji/gateway/internal/cluster/setup"
 	"gongji/gateway/internal/formats/rulebook"
 )
 
-const coreSample = `core_sample: {id_number: "110105198506140019", name: 刘洋, balance: "6000.00"}`
+const coreSample = `core_sample: {id_number: "110105198506140019", name: 刘洋, balance: "6000.00", opening: "1000.00"}`
 
 // describeRealRegion returns rules.yaml and region.yaml for the database of connectGuideDatabase.
 func (f *founding) describeRealRegion() (string, string) {
@@ -64,7 +65,11 @@ func TestCreateChecksTheCoreSystem(t *testing.T) {
 		}
 	}
 	for _, c := range []struct{ old, replaced, want string }{
+		{"core_owner: owner.connection\n", "", "(?s)permission denied.*the key core_owner is missing"},
+		{"AS account,", "AS account，", `account: the query has the character ，\(U\+FF0C\)`},
 		{coreSample, "", "set core_sample"},
+		{"year_balc * 100", "year_balc", "another amount than opening: read the opening balance of this year"},
+		{`, opening: "1000.00"`, "", "set opening"},
 		{"balc * 100", "balc", "another amount than balance"},
 		{`"6000.00"`, `""`, "set balance"},
 		{"110105198506140019", "310101198207160038", `core\.connection does not know the person`},
@@ -76,7 +81,11 @@ func TestCreateChecksTheCoreSystem(t *testing.T) {
 		f.mustRefuse(create, c.want)
 	}
 	writeAll(opening, "AS other")
-	f.write("rules.yaml", regexp.MustCompile(`(?m)^ *annual_share:.*\n`).ReplaceAllString(rules, ""))
+	withoutShare := regexp.MustCompile(`(?m)^ *annual_share:.*\n`).ReplaceAllString(rules, "")
+	f.write("rules.yaml", withoutShare)
+	f.must(create) // The figure is provisional, so it is not compared.
+	writeAll(`, opening: "1000.00"`, "")
+	f.write("rules.yaml", withoutShare)
 	f.must(create)
 	writeAll(opening, opening)
 	f.must(create)
@@ -87,6 +96,32 @@ func TestCreateChecksTheCoreSystem(t *testing.T) {
 	f.copyChanged("region.yaml", "region.yaml", "safe: safe", "safe: second-safe")
 	f.copyChanged("region.yaml", "region.yaml", "target: backup", "target: "+t.TempDir())
 	f.mustRefuse("region create @region.yaml --dir @sh1", `core\.connection already serves a region`)
+}
+
+// TestCoreCheckNamesRecordedAmounts (R-47): the check ends with the amounts that the region's own tables have if the
+// queries are right, whenever the money is taken.
+func TestCoreCheckNamesRecordedAmounts(t *testing.T) {
+	t.Parallel()
+	f := newFounding(t)
+	queries, owner := f.connectGuideDatabase(), f.read("owner.connection")
+	f.check(pgtest.Exec(t.Context(), owner, `INSERT INTO insured VALUES (2, '110101199003070017', '测试甲', '310', '1', 50),
+		(3, '110101198507150025', '测试乙', '310', '2', 50), (4, '110101201012120033', '测试丙', '390', '1', 0)`))
+	f.write("people.yaml", corecheck.PeopleExample+"balance: 50.00\npremium_year: 2100\n")
+	named := regexp.MustCompile(`(?s)begin with (\S+) must show one debit and one credit of (\S+) yuan each\n` +
+		`.*premium for (\d+) is recorded as (\S+) yuan\n`)
+	for _, takeAt := range []string{"hold", "capture"} {
+		f.write("core.yaml", queries+"    take_at: "+takeAt+"\n")
+		f.must("core migrate --config @core.yaml --owner @owner.connection")
+		printed := f.must("core check --config @core.yaml --people @people.yaml --out @report --delay 1ms")
+		m := named.FindStringSubmatch(printed)
+		if m == nil || !strings.Contains(f.read("report.html"), m[1]+" must show") {
+			t.Fatalf("the output or the report names no amounts:\n%s", printed)
+		}
+		f.check(pgtest.Exec(t.Context(), owner, fmt.Sprintf(`DO $$ BEGIN
+			ASSERT (SELECT array_agg(amt ORDER BY amt) FROM flow WHERE starts_with(ref, '%s')) = '{-%s, %[2]s}', 'flow';
+			ASSERT (SELECT amt FROM premium WHERE insu_year = %s) = %s, 'premium';
+			END $$; DELETE FROM premium`, m[1], m[2], m[3], m[4])))
+	}
 }
 
 // TestSetupKeepsNoSample (R-48): the person in core_sample reaches neither the draft nor the finished node's folder.

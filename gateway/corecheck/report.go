@@ -12,6 +12,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
+	"gongji/gateway/internal/domain/money"
 )
 
 // Verdict is the result for one promise.
@@ -46,6 +47,8 @@ type Report struct {
 	Account  string    `json:"account"` // the test account, masked
 	Promises []Promise `json:"promises"`
 	Speed    []Speed   `json:"speed"`
+	// Records are the amounts that a person must look up in the core system, because no call returns them.
+	Records []Text `json:"records,omitempty"`
 }
 
 // Claims are the core's adapters.Capabilities.
@@ -108,6 +111,9 @@ func (o Options) makeReport(calls *recorder, found adaptertest.Report, began tim
 		if p.Verdict == Broken || p.Verdict == Absent {
 			p.Exchanges, p.Left = calls.checks[i+1].exchanges, calls.checks[i+1].dropped
 		}
+		if p.Verdict == Kept {
+			r.Records = append(r.Records, describeRecords(p.ID, calls.checks[i+1].exchanges)...)
+		}
 		if p.Verdict == Absent || p.Verdict == NotRun {
 			r.Result = ConformsPart
 		}
@@ -120,6 +126,29 @@ func (o Options) makeReport(calls *recorder, found adaptertest.Report, began tim
 		r.Result = Fails
 	}
 	return r
+}
+
+// describeRecords says what a check has left in the region's own records. The check hold-after-capture captures and
+// refunds a whole hold, so it leaves the same amounts whether the money is taken at the hold or at the capture.
+func describeRecords(id string, exchanges []Exchange) []Text {
+	for _, e := range exchanges {
+		switch q := e.Request; {
+		case id == "hold-after-capture" && e.Call == "hold":
+			prefix, yuan := q.Ref[:strings.LastIndex(q.Ref, "-")+1], money.Amount(*q.Amount)
+			return []Text{{
+				fmt.Sprintf("网关无法读取您的账户流水，请自行核对：流水号以 %s 开头的记录应为支出、收入各一笔，金额均为 %s 元", prefix, yuan),
+				fmt.Sprintf("The gateway cannot read your records of movements, so check them yourself: the references "+
+					"that begin with %s must show one debit and one credit of %s yuan each", prefix, yuan),
+			}}
+		case id == "premium-once" && e.Call == "pay_premium":
+			yuan := money.Amount(*q.Amount)
+			return []Text{{
+				fmt.Sprintf("另请核对缴费记录：测试居民 %d 年度的保费应为 %s 元", q.Year, yuan),
+				fmt.Sprintf("Also check that the test resident's premium for %d is recorded as %s yuan", q.Year, yuan),
+			}}
+		}
+	}
+	return nil
 }
 
 // measureSpeed returns how long each kind of call took.

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"gongji/adapters"
@@ -100,6 +101,23 @@ func ExplainDropped(schema string) string {
 // AffectsEveryAccount describes a statement that found or changed a row although it was given no account.
 const AffectsEveryAccount = "affects rows even for an account that does not exist: its WHERE must compare the " +
 	"account with $1 / 对不存在的账户也有效果：WHERE 必须用 $1 比较账户"
+
+var (
+	quotedOrComment = regexp.MustCompile(`(?s)'[^']*'|"[^"]*"|\x60[^\x60]*\x60|--[^\n]*|/\*.*?\*/`)
+	widePunctuation = regexp.MustCompile(`[‘’“”\x{a0}\x{3000}-\x{301f}\x{ff01}-\x{ff5e}]`)
+)
+
+// ExplainPunctuation names the first character of a Chinese input method in a statement that has failed, if there is
+// one. A database reads it as a part of a name, and reports a later word. It can also be a part of a real name, so it
+// is no fault in a statement that works.
+func ExplainPunctuation(key, sql string) []string {
+	found := widePunctuation.FindString(quotedOrComment.ReplaceAllString(sql, ""))
+	if found == "" {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s: the query has the character %s(%U): use ASCII punctuation and spaces / "+
+		"语句中含有字符 %[2]s(%[3]U)：请改用半角标点和空格", key, found, []rune(found)[0])}
+}
 
 // StatementForm is what a statement of the region must look like.
 type StatementForm struct {

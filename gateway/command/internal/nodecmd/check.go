@@ -315,7 +315,7 @@ func (c *Checker) CheckRules() finding.Finding {
 		en = "Set rules_file (rules in region.yaml) to the region's current rules (docs/rules.md), and test them with " +
 			"gateway rules check."
 	)
-	switch r, err := c.readRules(); {
+	switch r, err := c.ReadRules(); {
 	case err != nil:
 		return finding.Fail("there are no initial rules", "没有可用的规则").Show(err).Fix(en, zh)
 	case r.Region != c.conf.Region:

@@ -115,8 +115,8 @@ func (c *Checker) WithCore(ctx context.Context, work func(adapters.Core) error) 
 	return work(system)
 }
 
-// readRules returns the region's initial rules.
-func (c *Checker) readRules() (policy.Rules, error) {
+// ReadRules returns the region's initial rules.
+func (c *Checker) ReadRules() (policy.Rules, error) {
 	if c.conf.RulesFile == "" {
 		return rulebook.LoadBuiltIn(c.conf.Region)
 	}
@@ -125,7 +125,7 @@ func (c *Checker) readRules() (policy.Rules, error) {
 
 // CheckOpenings reports a core system that lacks the opening balances which the initial rules need. a may be nil.
 func (c *Checker) CheckOpenings(ctx context.Context, system adapters.Core, a *adapters.Account) error {
-	rules, unread := c.readRules()
+	rules, unread := c.ReadRules()
 	fields, err := fitness.ListFields(ctx, system)
 	if err = cmp.Or(unread, err); err != nil {
 		return err

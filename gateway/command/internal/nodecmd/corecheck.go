@@ -108,5 +108,10 @@ func (k *coreCheck) writeReport(p *cli.Program, report corecheck.Report) error {
 	if report.Result == corecheck.Fails || report.Result == corecheck.NotAdmissible {
 		return cli.RefuseWith("the core system did not pass the check: see the report", "核心系统未通过检查：请查看报告")
 	}
+	for _, record := range report.Records {
+		if err := p.Print("%s\n", strings.Join(p.Out.SayLines(record.EN, record.ZH), "\n")); err != nil {
+			return err
+		}
+	}
 	return nil
 }

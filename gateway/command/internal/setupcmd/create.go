@@ -241,8 +241,7 @@ func (r *newRegion) checkSystems(ctx context.Context) error {
 	}
 	if a := conf.Adapter; a.Kind != config.AdapterEmbedded && (a.Kind != config.AdapterREST || !a.REST.NativeHolds) {
 		if _, err = core.Migrate(ctx, conf, core.Migration{OwnerFile: r.CoreOwner}); err != nil {
-			return errors.Join(err, cli.RefuseWith("the gateway's tables were not created: check core and core_owner",
-				"未能创建网关的表：请核对 core 和 core_owner"))
+			return errors.Join(err, r.explainMissingTables())
 		}
 	}
 	if c.Report("core", c.CheckCore(ctx)); !c.HasFailed() && conf.Adapter.Kind != config.AdapterEmbedded {

@@ -12,6 +12,7 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/corecheck"
 	"gongji/gateway/internal/cluster/generation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/person"
 )
 
@@ -23,8 +24,9 @@ func (r *newRegion) checkCore(ctx context.Context, c *nodecmd.Checker) error {
 func (r *newRegion) checkAccounts(ctx context.Context, c *nodecmd.Checker, system adapters.Core) error {
 	sample := r.CoreSample
 	if sample.IDNumber == "" || sample.Name == "" {
-		return cli.RefuseWith("set core_sample to one employee's id_number, name and balance: see docs/operations/setup.md",
-			"请在 core_sample 中填写任一职工的 id_number、name 和 balance：见 docs/operations/setup.md")
+		return cli.RefuseWith("set core_sample to one employee's id_number, name, balance and opening: "+
+			"see docs/operations/setup.md",
+			"请在 core_sample 中填写任一职工的 id_number、name、balance 和 opening：见 docs/operations/setup.md")
 	}
 	a, err := system.Person(ctx,
 		adapters.Person{IDType: person.IDTypeResident, Number: sample.IDNumber, Name: sample.Name})
@@ -43,6 +45,9 @@ func (r *newRegion) checkAccounts(ctx context.Context, c *nodecmd.Checker, syste
 	if err = c.CheckOpenings(ctx, system, &a); err != nil || c.HasFailed() {
 		return err
 	}
+	if err = r.compareOpening(c, a); err != nil {
+		return cli.RefusedErrorf("%s: %w", "core_sample", err)
+	}
 	startsAgain := len(r.invitation.Replaces) > 0 || r.invitation.DiscardsHistory
 	if isOwn, failed := generation.ClaimCore(ctx, system, r.conf.Region, startsAgain); !isOwn {
 		return cmp.Or(failed, cli.RefuseWith("the core system in %[1]s already serves a region: name the system of "+
@@ -51,6 +56,29 @@ func (r *newRegion) checkAccounts(ctx context.Context, c *nodecmd.Checker, syste
 			r.nameCore(), r.conf.Region))
 	}
 	return nil
+}
+
+// compareOpening skips a provisional figure, because that is the gateway's own estimate.
+func (r *newRegion) compareOpening(c *nodecmd.Checker, a adapters.Account) error {
+	rules, err := c.ReadRules()
+	if err != nil {
+		return err
+	}
+	isWanted := rules.UsesOpening() || r.CoreSample.Opening != ""
+	if !isWanted || a.InYear(rules.BenefitYear(date.Of(r.p.Now()))).Provisional {
+		return nil
+	}
+	return corecheck.CompareOpening(a, r.CoreSample.Opening)
+}
+
+func (r *newRegion) explainMissingTables() error {
+	if r.CoreOwner == "" {
+		return cli.RefuseWith("the gateway's tables were not created, and the key core_owner is missing: set it to the "+
+			"connection file of a database user who may create tables, and check core",
+			"未能创建网关的表，且缺少 core_owner 配置项：请将其设为有权建表的数据库用户的连接文件，并核对 core")
+	}
+	return cli.RefuseWith("the gateway's tables were not created: check core and core_owner",
+		"未能创建网关的表：请核对 core 和 core_owner")
 }
 
 // nameCore returns the file that has the core system's address.

@@ -69,6 +69,7 @@ type regionFile struct {
 		IDNumber string `yaml:"id_number"`
 		Name     string `yaml:"name"`
 		Balance  string `yaml:"balance"`
+		Opening  string `yaml:"opening"`
 	} `yaml:"core_sample"`
 
 	path string // of the file itself
