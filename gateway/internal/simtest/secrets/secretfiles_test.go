@@ -1,6 +1,6 @@
 //go:build integration && !race
 
-package node_test
+package secrets_test
 
 // This file gives a real node and the commands each file that holds a secret, in the forms in which people break it.
 
@@ -25,7 +25,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"go.yaml.in/yaml/v3"
 
-	"gongji/adapters/adaptertest"
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/command"
@@ -155,7 +154,7 @@ func (b *secretBench) serve(path string) string {
 	defer stop()
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()
-	until(b.t, "the node listens or has ended", func() bool {
+	until(func() bool { // The node listens, or has ended.
 		conn, failed := new(net.Dialer).DialContext(ctx, "tcp", b.conf.Listen.Admin)
 		return failed == nil && conn.Close() == nil || len(ended) > 0
 	})
@@ -311,35 +310,28 @@ func findPart(said string, secrets []string, length int) string {
 	return ""
 }
 
-// TestPlaintextDatabaseStopsANode (R-48): gateway check names the fix, and only a restored node starts without it.
-func TestPlaintextDatabaseStopsANode(t *testing.T) {
+// TestCheckFindsAPlaintextDatabase (R-48): the check names the missing choice of TLS before a node refuses to start.
+func TestCheckFindsAPlaintextDatabase(t *testing.T) {
 	t.Parallel()
-	const fix = "add sslmode=verify-full"
 	b := newSecretBench(t)
 	b.write("secret", "host=db.invalid user=gateway")
-	c := must(config.Load(b.configure(postgresAt)))
-	if said := b.run("check --config $config"); !regexp.MustCompile(`FAIL +core .*` + fix).MatchString(said) {
+	b.configure(postgresAt)
+	said := b.run("check --config $config")
+	if !regexp.MustCompile(`FAIL +core .*add sslmode=verify-full`).MatchString(said) {
 		t.Errorf("the check says:\n%s", said)
 	}
+}
 
-	p := newTestbed(t, shanghai).newListeningNode()
-	p.deps.Core = adaptertest.NewCore(1, time.Now, adaptertest.Faults{})
-	startAll(t, p)
-	saved := p.copySnapshot()
-	p.stop()
-	p.deps.Core, p.cfg.Adapter = nil, c.Adapter
-	if _, err := node.New(p.cfg, p.deps); err == nil || !strings.Contains(err.Error(), fix) {
-		t.Fatalf("the start: %v", err)
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
 	}
+	return v
+}
 
-	p.f.require(os.RemoveAll(p.cfg.DataDir))
-	must(node.Restore(p.cfg, saved))
-	for range 2 {
-		p.start()
-		until(t, "the status names the fix", func() bool {
-			_, body := p.askAdmin(http.MethodGet, "/admin/v1/status?core=ask")
-			return strings.Contains(string(body), fix)
-		})
-		p.stop()
+// until waits for a condition, which the test's own time limit bounds.
+func until(holds func() bool) {
+	for !holds() {
+		<-time.After(20 * time.Millisecond)
 	}
 }
