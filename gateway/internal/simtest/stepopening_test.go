@@ -53,12 +53,10 @@ func (s *swarm) sendOpening(c *citizen, opening string) (string, error) {
 	return old, err
 }
 
-// withholdOpenings moves money while a core system has published no opening balances. It has an effect if a bill is
-// declined for that.
+// withholdOpenings moves money while a core system has published no opening balances. After the days of the
+// estimate, only a wallet may pay.
 func (s *swarm) withholdOpenings() error {
-	fits := func(g *binding) bool {
-		return g.isLive() && !g.isWallet && g.payer.isHealthy() && g.payer.home.core != nil
-	}
+	fits := func(g *binding) bool { return g.isLive() && g.payer.home.core != nil }
 	return withOne(s, s.bindings, fits, func(g *binding) error {
 		home, began := g.payer.home, currentDay()
 		home.core.WithholdOpenings(true)
@@ -70,15 +68,9 @@ func (s *swarm) withholdOpenings() error {
 		hasPaid := slices.ContainsFunc(b.last.Legs, func(l client.Leg) bool {
 			return l.Status == "placed" || l.Status == "captured"
 		})
-		if hasPaid && home.rules.RequiresOpening(began) && home.rules.RequiresOpening(currentDay()) {
+		if hasPaid && !g.isWallet && home.rules.RequiresOpening(began) && home.rules.RequiresOpening(currentDay()) {
 			return fmt.Errorf("R-47 grant %s has paid %s without an opening balance", g.id(), b.form.Bill.ID)
 		}
-		if err := s.stir(s.createTopUp, s.confirmPayment, s.createRefund); err != nil {
-			return err
-		}
-		if !slices.ContainsFunc(b.last.Declines, func(d client.Decline) bool { return d.Code == "core_unavailable" }) {
-			return errNoEffect
-		}
-		return nil
+		return s.stir(s.createTopUp, s.confirmPayment, s.createRefund)
 	})
 }
