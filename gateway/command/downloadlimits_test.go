@@ -5,6 +5,7 @@ package command_test
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -131,7 +132,7 @@ func TestCutListsFail(t *testing.T) {
 		if asked.From+pageSize <= lines {
 			page.Next = asked.From + pageSize
 		}
-		if err != nil || json.NewEncoder(w).Encode(page) != nil {
+		if errors.Join(err, json.NewEncoder(w).Encode(page)) != nil {
 			t.Error("a page was not sent", err)
 		}
 	}

@@ -140,8 +140,9 @@ func TestPlatformCheckConvertsKey(t *testing.T) {
 		t.Error("the check passes")
 	}
 	r.must("platforms check --key @key.pem --convert @new.pem")
-	if _, err := client.LoadKey("hospital", r.path("new.pem")); err != nil || string(r.readText("new.pem")) != string(key) {
-		t.Errorf("the copy is another key: %v", err)
+	_, unloaded := client.LoadKey("hospital", r.path("new.pem"))
+	if unloaded != nil || string(r.readText("new.pem")) != string(key) {
+		t.Errorf("the copy is another key: %v", unloaded)
 	}
 	if _, err := r.want("platforms check --key @key.pem --convert @h/hospital.key", "exists"); err == nil {
 		t.Error("a file was replaced")

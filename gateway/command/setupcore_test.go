@@ -31,7 +31,7 @@ func (f *founding) describeRealRegion() (string, string) {
 // connectGuideDatabase starts PostgreSQL with the manual's tables and one payer, and returns the manual's core.yaml.
 func (f *founding) connectGuideDatabase() string {
 	f.t.Helper()
-	dir, err := os.MkdirTemp("", "db") //nolint:usetesting // a socket needs a short name
+	dir, err := os.MkdirTemp("", "db") // A socket needs a short name.
 	f.check(err)
 	f.t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	server, err := pgtest.Start(f.t.Context(), dir)

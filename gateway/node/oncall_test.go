@@ -60,8 +60,9 @@ func checkFreeText(t *testing.T, region []*testNode, other *testNode, texts ...s
 	}
 }
 
-// TestOnCall: at a node that does not lead, operators find a payment, open its persons and pause a pair,
-// each behind role and reason; an auditor finds all of it. Without a leader the node still tells what it has.
+// TestOnCall: at a node that does not lead, operators find a payment, open its persons and
+// pause a pair, each behind role and reason; an auditor finds all of it. Without a leader the node still tells what it
+// has.
 func TestOnCall(t *testing.T) {
 	t.Parallel()
 	f := newTestbed(t, beijing, shanghai)

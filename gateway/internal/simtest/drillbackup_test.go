@@ -31,7 +31,7 @@ func (d *drill) playRestore() error {
 		return err
 	}
 	target.UseKeys(backup.Keys{
-		Region: string(d.subject.code), Suite: emm.New(),
+		Region: d.subject.code, Suite: emm.New(),
 		WithRing: func(work func(crypto.KeyKeeper) error) error { return work(d.subject.ring) },
 	})
 	order := d.shuffleMachines()

@@ -54,7 +54,7 @@ func (c *dayChoice) callPeers(ctx context.Context, p *cli.Program, method, verb 
 func (c *dayChoice) callPeer(ctx context.Context, p *cli.Program, peer string, q cli.Call) error {
 	ctx, cancel := context.WithTimeout(ctx, reconcile.CoreRunMax+cli.AdminTimeout)
 	defer cancel()
-	response, err := c.StartCall(ctx, q)
+	response, err := c.StartCall(ctx, q) //nolint:bodyclose // ReadBody closes it
 	if err != nil {
 		return err
 	}

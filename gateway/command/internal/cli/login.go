@@ -241,7 +241,7 @@ func (l *Login) requestSession(ctx context.Context, p *Program, own PersonalKeys
 	}
 	ctx, cancel := context.WithTimeout(ctx, AdminTimeout+leaderWait+signerTimeout)
 	defer cancel()
-	a, err := readResponse(l.tryNodes(ctx, func(at Remote) attempt {
+	a, err := readResponse(l.tryNodes(ctx, func(at Remote) attempt { //nolint:bodyclose // ReadBody closes it
 		a := at.tryCall(ctx, Call{Method: http.MethodPost, Path: challengesPath})
 		if a.err != nil || a.response.StatusCode != http.StatusOK {
 			return a

@@ -194,7 +194,7 @@ func (r Remote) ExchangeCall(ctx context.Context, c Call) (Answer, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return readResponse(r.StartCall(ctx, c))
+	return readResponse(r.StartCall(ctx, c)) //nolint:bodyclose // ReadBody closes it
 }
 
 func readResponse(response *http.Response, err error) (Answer, error) {
