@@ -7,8 +7,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"gongji/gateway/command"
+	"gongji/gateway/command/internal/accounts"
+	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/internal/formats/mapping"
+	"gongji/gateway/internal/formats/spreadsheet"
+	"gongji/internal/bilingual"
 )
 
 // answerOfficeText checks a file in a terminal, and returns all output.
@@ -195,6 +201,25 @@ func TestQuestionsCanBeLeft(t *testing.T) {
 		_, err := answerOfficeText(ctx, t, replace(entryList, "划入", "利息"), c.typed, "--save-mapping", saved)
 		if _, missing := os.Stat(saved); err == nil || !strings.Contains(err.Error(), c.want) || missing == nil {
 			t.Errorf("want %s: %v, %v", c.want, err, missing)
+		}
+	}
+}
+
+// a user whose answer has not settled a question is already in a terminal, and is not sent to one.
+func TestOnlyScriptsAreSentToATerminal(t *testing.T) {
+	t.Parallel()
+	read := func(_ spreadsheet.Choice, refusals *spreadsheet.Refusals) (spreadsheet.About, error) {
+		q := &mapping.Question{Open: []mapping.Decision{{Section: mapping.Notes, Key: "a", Value: mapping.Open}}}
+		q.Add(mapping.Ignore, bilingual.Text{})
+		refusals.Kept = append(refusals.Kept, &spreadsheet.RowError{Question: q})
+		return spreadsheet.About{}, nil
+	}
+	for advice, typed := range map[string]io.Reader{"in a terminal": nil, "other answers": strings.NewReader("1\n")} {
+		var out strings.Builder
+		p := &cli.Program{Environment: cli.Environment{Stdout: &out, Stderr: &out, Terminal: typed, Now: time.Now}}
+		err := new(accounts.FileChoice).CheckFile(t.Context(), p, bilingual.Text{}, read)
+		if !strings.Contains(out.String(), advice) {
+			t.Errorf("no %q in %s%v", advice, &out, err)
 		}
 	}
 }

@@ -41,13 +41,32 @@ func TestSharedBankAccountNeedsConfirmation(t *testing.T) {
 	}
 	const refusal = `110000 and 310000 would have the same bank account "62001111".*--shared-account`
 	f.mustRefuse(admit("110000", "310000"), refusal)
-	f.must(admit("110000"))
+	if out := f.must(admit("110000")); strings.Contains(out, "no clearing transfer") {
+		t.Errorf("the region has a bank account: %s", out)
+	}
 	f.mustRefuse(admit("310000"), refusal)
 	if strings.Contains(f.read("office/draft.json"), "310000") {
 		t.Error("the draft has the rejected region")
 	}
 	f.must(admit("310000") + " --shared-account")
 	f.must(signAs("a"), `110000 and 310000 SHARE THE BANK ACCOUNT "62001111"`)
+}
+
+// TestAdmissionWithoutBankAccountNamesTheConsequence (R-47): the authority learns what is missing, and how to add it.
+func TestAdmissionWithoutBankAccountNamesTheConsequence(t *testing.T) {
+	t.Parallel()
+	f := newFounding(t)
+	f.must("office invite 110000 --name R --out @invite" + asAuthority + f.brokers)
+	keys := f.newKeys(keyfile.NewMemory(emm.New()), "110000")
+	text := keys.sign(papers.JoinRequest{
+		Invitation: f.readFile("invite"), CSR: keys.csr,
+		Offer: federation.Member{Code: "110000", Name: "R", Keys: keys.keys},
+	})
+	paper, err := papers.Read[papers.JoinRequest](text)
+	f.check(err)
+	f.write("request", string(text))
+	f.must("office admit @request --make --replicas 1 --fingerprint "+paper.Fingerprint(emm.New())+asAuthority+f.brokers,
+		"110000: no clearing transfer can reach .* gateway directory alias")
 }
 
 // TestFingerprintCoversTheCard (R-47): another passphrase or recovery key changes a card's fingerprint. A card of

@@ -5,6 +5,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	"gongji/gateway/command"
 )
 
 // in every kind of file, the unknown columns with few values share one question, which a mapping remembers.
@@ -64,6 +67,23 @@ func TestUnknownValuesAreNotImported(t *testing.T) {
 	decided := writeFile(t, "mapping.yaml", "command: grants import\nvalues: {业务类型: {绑定: read}}\n")
 	if out, err = checkOfficeText(t, text, "--mapping", decided); err == nil {
 		t.Errorf("another value was decided: %s", out)
+	}
+}
+
+// a column that the user reads as the status ends a binding, whose used amount still counts.
+func TestUnknownColumnCanBeTheStatus(t *testing.T) {
+	t.Parallel()
+	for _, c := range [][2]string{{"解绑", "status\n"}, {"解绑", "read\nstatus\n"}, {"解约", "read\nstatus\nrevoked\n"}} {
+		word, typed := c[0], strings.NewReader("by_value\n"+c[1])
+		text := widen(replace(grantList, "G-2,500,0", "G-2,500,123.45"), "业务类型", "绑定", word)
+		var said strings.Builder
+		p := command.Program{Stdout: &said, Stderr: &said, Terminal: typed}
+		p.Now = func() time.Time { return time.Date(2026, 3, 3, 0, 0, 0, 0, time.UTC) }
+		err := p.Run(t.Context(), append(checkArgs(text, saveOfficeFile(t, text)), "--as-of", "2026-03-02"))
+		out := said.String()
+		if err != nil || !strings.Contains(out, "未终止的绑定: 1") || !strings.Contains(out, "本年已用: 123.45") {
+			t.Errorf("%s: %v\n%s", word, err, out)
+		}
 	}
 }
 

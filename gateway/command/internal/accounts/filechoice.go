@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 
 	"gongji/gateway/client/admin"
@@ -161,19 +162,25 @@ func (c *FileChoice) readOnce(p *cli.Program, read FileReader) *reading {
 	return r
 }
 
-// readAndAsk reads the file until a terminal has no new questions. No question is asked twice.
+// readAndAsk reads the file until a terminal has no new questions. A question about a value is asked again only if
+// its column has got another meaning.
 func (c *FileChoice) readAndAsk(ctx context.Context, p *cli.Program, read FileReader) (*reading, error) {
-	answered := map[[2]mapping.Decision]bool{}
+	type topic struct {
+		subject [2]mapping.Decision
+		column  string
+	}
+	topicOf := func(d doubt) topic { return topic{d.Subject(), c.decided.Columns[d.Subject()[0].Column]} }
+	answered := map[topic]bool{}
 	for {
 		r, before := c.readOnce(p, read), len(answered)
-		isEarly := func(d doubt) bool { return !d.IsLast && !answered[d.Subject()] }
+		isEarly := func(d doubt) bool { return !d.IsLast && !answered[topicOf(d)] }
 		hasEarly := slices.ContainsFunc(r.doubts, isEarly)
 		for _, d := range r.doubts {
-			subject := d.Subject()
+			t := topicOf(d)
 			// An answer about the header or about a whole column can settle the questions that follow it.
-			column := c.decided.Columns[subject[0].Column]
-			isSettled := column != "" && column != r.layout.Columns[subject[0].Column] || r.err != nil && len(answered) > before
-			if p.Terminal == nil || answered[subject] || isSettled || d.IsLast && hasEarly {
+			isSettled := t.column != "" && t.column != r.layout.Columns[t.subject[0].Column] ||
+				r.err != nil && len(answered) > before
+			if p.Terminal == nil || answered[t] || isSettled || d.IsLast && hasEarly {
 				continue
 			}
 			answer, err := askAbout(ctx, p, d)
@@ -181,7 +188,11 @@ func (c *FileChoice) readAndAsk(ctx context.Context, p *cli.Program, read FileRe
 				return r, err
 			}
 			c.decided.Apply(answer.Decisions...)
-			answered[subject] = true
+			answered[t] = true
+			if column := t.subject[0].Column; c.decided.Columns[column] != t.column {
+				// "These rows are valid" does not say what a value means in the column's new role.
+				maps.DeleteFunc(c.decided.Values[column], func(_, decision string) bool { return decision == mapping.Read })
+			}
 		}
 		if len(answered) > before {
 			continue
@@ -240,10 +251,12 @@ func (c *FileChoice) propose(p *cli.Program, r *reading, read FileReader) error 
 	if err != nil {
 		return err
 	}
-	tell(p, bilingual.Format(
-		"Run the command in a terminal to answer the questions. Or save this proposal with --save-mapping FILE, "+
-			"review it, and pass it with --mapping FILE:",
-		"请在终端中运行本命令并回答问题；或用 --save-mapping 保存以下建议，核对后用 --mapping 传入："))
+	first := bilingual.Format("Run the command in a terminal to answer the questions", "请在终端中运行本命令并回答问题")
+	if p.Terminal != nil {
+		first = bilingual.Format("Correct the file, or run the command again with other answers", "请更正文件，或重新运行并改选其他回答")
+	}
+	tell(p, bilingual.Format("%s. Or save this proposal with --save-mapping FILE, review it, and pass it with "+
+		"--mapping FILE:", "%s；或用 --save-mapping 保存以下建议，核对后用 --mapping 传入：", first))
 	_, _ = fmt.Fprintf(p.Stderr, "\n%s\n", text)
 	if c.SaveMapping == "" {
 		return nil

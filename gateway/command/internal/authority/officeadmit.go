@@ -21,6 +21,7 @@ import (
 	"gongji/gateway/command/internal/keycmd"
 	"gongji/gateway/command/internal/mail"
 	"gongji/gateway/internal/formats/papers"
+	"gongji/internal/bilingual"
 )
 
 type officeAdmit struct {
@@ -150,6 +151,12 @@ func (c *officeAdmit) finish(p *cli.Program, a *applicant, planned *federation.D
 		return c.writeReply(p, a.record, a.published, nil)
 	}
 	listed, _ := findMember(planned.Members(), a.member.Code)
+	if listed.BankAccount().Number == "" {
+		t := bilingual.Format(
+			"no clearing transfer can reach this region until you set its bank account with gateway directory alias",
+			"用 gateway directory alias 设置银行账户之前，该统筹区无法收到清算划款")
+		p.Warn("%s: %s\n", listed.Code, p.Err.SayPair(t.EN, t.ZH))
+	}
 	listed.Keys = slices.DeleteFunc(slices.Clone(listed.Keys), func(k federation.Key) bool { return k.Revoked })
 	return errors.Join(writeOfficeJSON(c.requestPath(listed.Code), json.RawMessage(a.text)), // for the signers
 		c.writeCertificates(listed.Code, listed.Keys), c.audit(p, officeEvent{

@@ -3,6 +3,7 @@ package spreadsheet
 // This file reads the values of a dictionary, such as the insured status or the kind of an entry.
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -82,14 +83,15 @@ func (r Row) code(u *usedColumn) (*Code, bool) {
 	return u.defaultCode(), true
 }
 
-// findCode returns the code that the mapping or the dictionary has for a word, or nil.
+// findCode returns the code that the mapping or the dictionary has for a word, or nil. 解绑 counts as 已解绑. The
+// dictionary itself lacks such short forms, because it is also used to search remarks, where 绑定 may be part of 解除绑定.
 func (c *column) findCode(word string) *Code {
 	if len(c.values) > 0 {
 		if decided := c.values[fold(word)]; decided != "" {
 			return c.use.codes[normalize(decided)]
 		}
 	}
-	return c.use.codes.find(word)
+	return cmp.Or(c.use.codes.find(word), c.use.codes["已"+word])
 }
 
 // sign returns the direction in which the row moves money, or 0.
