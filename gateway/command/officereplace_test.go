@@ -103,8 +103,7 @@ func TestFolderRemembersKafka(t *testing.T) {
 	if bytes.Contains(r.readFile("office/kafka.json"), []byte(password)) {
 		t.Error("the folder has the password")
 	}
-	r.must("office needs --office @office --brokers "+address, "User:ANONYMOUS")
-	r.must(remember)
+	r.must("office needs --office @office --brokers "+address, "User:office")
 	r.must("office needs --office @office --replicas 3", "User:office", "factor 3")
 	r.must("office needs --office @office", "factor 3")
 	r.must("office needs --office @office --replicas 1") // The admission still finds the administrator's login.
@@ -130,6 +129,33 @@ func TestFolderRemembersKafka(t *testing.T) {
 			t.Errorf("a new federation has no such members: %s", said)
 		}
 	}
+}
+
+// TestStoredKafkaSettingsNeverVanish: a list of brokers keeps the other settings, and another cluster gets no
+// stored password.
+func TestStoredKafkaSettingsNeverVanish(t *testing.T) {
+	t.Parallel()
+	r := newTrial(t)
+	r.write("secret", "a password")
+	const needs, login = "office needs --office @office --brokers ", " --password-file @secret"
+	address := r.startBroker(kfake.EnableSASL(), kfake.EnableACLs(),
+		kfake.Superuser("SCRAM-SHA-512", "admin", "a password")).ListenAddrs()[0]
+	r.must(rememberLine + address + " --mechanism scram-sha-512 --user office" + login +
+		" --admin-user admin --admin-password-file @secret")
+	want := strings.Replace(string(r.readFile("office/kafka.json")), address, "b.example:1", 1)
+	r.mustRefuse(needs+"b.example:1", "other brokers: add --password-file, or delete")
+	r.mustRefuse(needs+"b.example:1"+login, "add --admin-password-file")
+	r.must(needs+address+",b.example:1", "User:office", "factor 1")
+	r.must(needs + "b.example:1 --user office")
+	if got := string(r.readFile("office/kafka.json")); got != want {
+		t.Errorf("the folder has %s, want %s", got, want)
+	}
+	r.must(needs + "c.example:1 --user= --password-file= --admin-user= --admin-password-file=")
+	r.must("office needs --office @office", "c.example:1", "User:ANONYMOUS")
+	r.write("office/kafka.json", "{")
+	r.mustRefuse(needs+"a.example:1", "unusable: delete it")
+	r.check(os.Remove(r.path("office/kafka.json")))
+	r.must(needs+"a.example:1", "User:ANONYMOUS")
 }
 
 // TestKafkaErrorsNameTheirCause: each mistake has its own advice, in the selected language only.

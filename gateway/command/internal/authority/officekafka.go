@@ -9,8 +9,6 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -39,17 +37,16 @@ type offlineFlag struct {
 // recallKafka fills in the flags that the command line lacks. With --brokers it fills in none, so that a remembered
 // password does not go to other brokers.
 func (o OfficeFolder) recallKafka(line *kong.Context) error {
-	isGiven := func(name string) bool {
-		return slices.ContainsFunc(line.Path, func(p *kong.Path) bool {
-			return p.Flag != nil && p.Flag.Name == name && (!p.Flag.IsBool() || p.Flag.Target.Bool())
-		})
-	}
-	if isGiven("brokers") || isGiven("offline") {
+	if cli.IsGiven(line, "brokers") || cli.IsGiven(line, "offline") {
 		return nil
 	}
+	return o.fillKafkaFlags(line)
+}
+
+func (o OfficeFolder) fillKafkaFlags(line *kong.Context) error {
 	stored, err := cli.ParseFile(o.Path(kafkaName), config.FileMax, mail.ParseMailed[map[string]json.RawMessage])
 	for _, f := range line.Flags() {
-		isNeeded := !isGiven(f.Name) && (isGiven("make") || !strings.HasPrefix(f.Name, "admin-"))
+		isNeeded := !cli.IsGiven(line, f.Name) && (cli.IsGiven(line, "make") || !strings.HasPrefix(f.Name, "admin-"))
 		if err == nil && isNeeded && stored[f.Name] != nil && slices.Contains(rememberedFlags, f.Name) {
 			err = json.Unmarshal(stored[f.Name], f.Target.Addr().Interface())
 		}
@@ -57,8 +54,8 @@ func (o OfficeFolder) recallKafka(line *kong.Context) error {
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	return errors.Join(err, cli.RefuseWith("%s is unusable: repeat gateway office needs with all Kafka flags",
-		"%s 不可用：请加上全部 Kafka 选项，重新执行 gateway office needs", o.Path(kafkaName)))
+	return errors.Join(err, cli.RefuseWith("%s is unusable: delete it, and run gateway office needs with all Kafka flags",
+		"%s 不可用：请删除该文件，再加上全部 Kafka 选项执行 gateway office needs", o.Path(kafkaName)))
 }
 
 type officeNeeds struct {
@@ -66,27 +63,33 @@ type officeNeeds struct {
 	kafkacmd.OfficeNeeds
 }
 
-// Run remembers the flags after a success. With --brokers, it forgets all earlier ones.
-func (c *officeNeeds) Run(ctx context.Context, p *cli.Program, line *kong.Context) error {
-	stored := map[string]any{}
-	if len(c.Brokers) == 0 {
-		earlier, _ := cli.ParseFile(c.Path(kafkaName), config.FileMax, mail.ParseMailed[map[string]any])
-		maps.Copy(stored, earlier) // recallKafka reports an unusable file.
-	}
-	err := cmp.Or(c.requireOffice(), c.recallKafka(line))
-	for _, path := range []*string{&c.BrokerCA, &c.BrokerCert, &c.BrokerKey, &c.PasswordFile, &c.AdminPasswordFile} {
-		if err == nil && *path != "" {
-			if _, err = os.Stat(*path); err == nil { // It may be the password itself, typed by mistake.
-				*path, err = filepath.Abs(*path)
-			}
+// checkMove keeps the stored passwords from a cluster that has none of the stored brokers.
+func (c *officeNeeds) checkMove(line *kong.Context, stored map[string]any) error {
+	known, _ := stored["brokers"].([]any)
+	isSame := slices.ContainsFunc(c.Brokers, func(b string) bool { return slices.Contains(known, any(b)) })
+	for _, name := range []string{"password-file", "admin-password-file"} {
+		if !isSame && stored[name] != nil && !cli.IsGiven(line, name) {
+			return cli.RefuseWith("%s has a login for other brokers: add --%s, or delete that file to drop all its settings",
+				"%s 中保存的登录信息属于其他 Broker：请加上 --%s，或删除该文件以放弃其中的全部设置", c.Path(kafkaName), name)
 		}
 	}
+	return nil
+}
+
+// Run adds the flags to the stored ones after a success. Only an empty value removes one.
+func (c *officeNeeds) Run(ctx context.Context, p *cli.Program, line *kong.Context) error {
+	stored := map[string]any{}
+	earlier, _ := cli.ParseFile(c.Path(kafkaName), config.FileMax, mail.ParseMailed[map[string]any])
+	maps.Copy(stored, earlier) // fillKafkaFlags reports an unusable file.
+	err := cmp.Or(c.requireOffice(), c.fillKafkaFlags(line), c.checkMove(line, stored), c.ResolvePaths())
 	if err != nil {
 		return err
 	}
 	for _, f := range line.Flags() {
 		if slices.Contains(rememberedFlags, f.Name) && !f.Target.IsZero() {
 			stored[f.Name] = f.Target.Interface()
+		} else if cli.IsGiven(line, f.Name) {
+			delete(stored, f.Name)
 		}
 	}
 	if err = c.OfficeNeeds.Run(ctx, p); err != nil {

@@ -7,6 +7,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -89,6 +90,13 @@ func (r *Remote) ConnectionFlags() *Remote { return r }
 func (*Remote) IsOffline() bool { return false }
 
 func isSameNode(a, b string) bool { return trimAddress(a) == trimAddress(b) }
+
+// IsGiven reports whether the command line has the flag. An empty value counts, but a switch that is off does not.
+func IsGiven(line *kong.Context, name string) bool {
+	return slices.ContainsFunc(line.Path, func(p *kong.Path) bool {
+		return p.Flag != nil && p.Flag.Name == name && (!p.Flag.IsBool() || p.Flag.Target.Bool())
+	})
+}
 
 // fillConnection completes the connection flags of the selected command, if it has any.
 func (p *Program) fillConnection(ctx context.Context, parsed *kong.Context) error {

@@ -8,6 +8,8 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -189,6 +191,24 @@ type OfficeNeeds struct {
 	needsFlags
 
 	AdminPasswordFile string `placeholder:"FILE" help:"File with the password of --admin-user."`
+}
+
+// ResolvePaths makes the paths of the flags absolute. It fails if a file is missing, because such a value may be the
+// password itself, typed by mistake.
+func (c *OfficeNeeds) ResolvePaths() error {
+	for _, path := range []*string{&c.BrokerCA, &c.BrokerCert, &c.BrokerKey, &c.PasswordFile, &c.AdminPasswordFile} {
+		if *path == "" {
+			continue
+		}
+		_, err := os.Stat(*path)
+		if err == nil {
+			*path, err = filepath.Abs(*path)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Run prints or creates the directory topic, the authority's inbox and its ACLs.
