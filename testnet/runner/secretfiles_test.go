@@ -1,8 +1,9 @@
 //go:build integration && !race
 
-package secrets_test
+package runner_test
 
 // This file gives a real node and the commands each file that holds a secret, in the forms in which people break it.
+// It is here because only this package may both use the testnet's folders and assemble a node.
 
 import (
 	"context"
@@ -29,7 +30,6 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/command"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/node"
 	"gongji/internal/freeport"
 	"gongji/testnet/topology"
@@ -235,11 +235,32 @@ var secretFiles = map[string]secretFile{
 func TestEverySecretSettingIsBroken(t *testing.T) {
 	t.Parallel()
 	public := regexp.MustCompile(`(ca|cert|crl|rules|setup|people)_file$`)
-	for key := range fitness.ListSettings(config.Default()) {
+	var tree map[string]any
+	if err := yaml.Unmarshal(must(config.Default().Encode()), &tree); err != nil {
+		t.Fatal(err)
+	}
+	keys := listKeys("", tree)
+	if !slices.Contains(keys, "kafka.sasl.password_file") {
+		t.Fatalf("the list of settings is incomplete: %v", keys)
+	}
+	for _, key := range keys {
 		if _, listed := secretFiles[key]; strings.HasSuffix(key, "_file") && !public.MatchString(key) && !listed {
 			t.Errorf("%s is not tested", key)
 		}
 	}
+}
+
+// listKeys returns the full keys of a configuration, such as backup.keep_last.
+func listKeys(prefix string, tree map[string]any) []string {
+	var keys []string
+	for key, value := range tree {
+		if section, ok := value.(map[string]any); ok {
+			keys = append(keys, listKeys(prefix+key+".", section)...)
+		} else {
+			keys = append(keys, prefix+key)
+		}
+	}
+	return keys
 }
 
 // TestBrokenSecretsAreNeverQuoted (R-28, R-47): no output and no log has a part of the secret.
