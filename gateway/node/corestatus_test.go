@@ -4,10 +4,14 @@ package node_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -15,7 +19,9 @@ import (
 
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
+	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/formats/rulebook"
 )
 
 // TestCoreInStatus: the status tells whether the core system answers, to those who ask for that.
@@ -55,6 +61,51 @@ func TestCoreInStatus(t *testing.T) {
 		if _, body := p.askAdmin(http.MethodGet, "/admin/v1/status"+c.query); !strings.Contains(string(body), c.want) {
 			t.Errorf("without %s: %s", c.want, body)
 		}
+	}
+}
+
+// TestSampleRulesFailTheStatus: real accounts must not pay under invented rules. A trial only gets a warning.
+func TestSampleRulesFailTheStatus(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		isReal, hasOwnRules bool
+		wantFailed          []bool
+	}{
+		"core system": {isReal: true, wantFailed: []bool{true}},
+		"own rules":   {isReal: true, hasOwnRules: true},
+		"trial":       {wantFailed: []bool{false}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newTestbed(t, beijing)
+			p := f.newNodes(beijing, 1)[0]
+			if c.isReal {
+				p.cfg.Adapter = config.Default().Adapter
+				p.cfg.Adapter.Kind, p.cfg.Adapter.REST.URL = config.AdapterREST, serveIdleCore(t)
+			}
+			if c.hasOwnRules {
+				p.cfg.RulesFile = filepath.Join(f.dir, "own.yaml")
+				own := strings.ReplaceAll(string(must(rulebook.Document(string(beijing)))), "示例", "第一")
+				if err := os.WriteFile(p.cfg.RulesFile, []byte(own), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			officer := f.startWithStaff([]*testNode{p})["officer.one"]
+			var status admin.Status
+			body := p.want(officer, http.MethodGet, "/admin/v1/status?core=ask", "", http.StatusOK)
+			if err := json.Unmarshal(body, &status); err != nil {
+				t.Fatal(err)
+			}
+			var failed []bool
+			for _, found := range status.Findings {
+				if found.Step == "rules" && strings.Contains(found.Fix.EN, "gateway rules apply") {
+					failed = append(failed, found.Failed)
+				}
+			}
+			if !slices.Equal(failed, c.wantFailed) {
+				t.Errorf("the findings about the rules have failed: %v, want %v\n%s", failed, c.wantFailed, body)
+			}
+		})
 	}
 }
 
