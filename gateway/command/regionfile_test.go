@@ -77,10 +77,12 @@ func TestSecondRegionFromACopy(t *testing.T) {
 	f.must("office invite 310000 --name 上海市 --out @second" + asAuthority + f.brokers)
 	f.check(os.Mkdir(f.path("backup2"), 0o700))
 	f.copyChanged("region.yaml", "copy.yaml", "invite", "second")
+	f.copyChanged("110000.yaml", "copied-rules.yaml", `"110000"`, `"310000"`)
 	const create = "region create @copy.yaml --dir @sh1"
 	for _, c := range [][3]string{
 		{"give each region its own safe", "safe: safe", "safe: safe2"},
-		{"has the rules of region 110000", "110000.yaml", "310000.yaml"},
+		{"has the rules of region 110000", "110000.yaml", "copied-rules.yaml"},
+		{"hotline 010-12393, which is not in region 310000", "copied-rules.yaml", "310000.yaml"},
 		{"outside region 310000", "110000.csv", "310000.csv"},
 		{"lacks the institution H11000000077", "H11", "H31"},
 		{`chosen for region "110000"`, "target: backup", "target: backup2"},

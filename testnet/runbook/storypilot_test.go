@@ -173,7 +173,8 @@ func (s *story) enrollFromGuide(r *province) []string {
 func (s *story) writeRules(r *province) {
 	first := r.nodes[0]
 	s.do(step{on: first, words: "rules show"})
-	rules := fill(s.t, readFile(s.t, first.path("rules.yaml")), `"100000"`, `"`+r.code+`"`, "1999-01-01", s.today())
+	rules := fill(s.t, readFile(s.t, first.path("rules.yaml")), `"100000"`, `"`+r.code+`"`, "1999-01-01", s.today(),
+		"010-12393", map[string]string{"110000": "010-12393", "310000": "021-12393"}[r.code])
 	first.write("rules.yaml", regexp.MustCompile(`(?m)^institutions:.*\n(  .*\n)+`).ReplaceAllString(rules, ""))
 	s.do(step{on: first, words: "rules check"})
 	first.write("institutions.csv", r.localize(s.guide.take("机构代码").code))

@@ -45,8 +45,21 @@ func (r *newRegion) readRules() (policy.Rules, error) {
 	case rulebook.IsSample(rules):
 		return rules, cli.RefuseWith("%s is still the sample: delete its invented institutions, and replace its shares "+
 			"and limits with the region's policy", "%s 仍是示例：请删除其中虚构的定点机构，并把比例和限额改为本区政策", r.Rules)
+	case isForeignHotline(rules.Hotline, rules.Region):
+		return rules, cli.RefuseWith("%s has the hotline %s, which is not in region %s: set hotline to its own number",
+			"%s 中的热线 %s 不属于统筹区 %s：请将 hotline 改为本地热线", r.Rules, rules.Hotline, rules.Region)
 	}
 	return rules, nil
+}
+
+// isForeignHotline knows only the area codes of the four municipalities. The template has that of Beijing.
+func isForeignHotline(hotline, region string) bool {
+	for area, province := range map[string]string{"010-": "11", "021-": "31", "022-": "12", "023-": "50"} {
+		if strings.HasPrefix(hotline, area) != strings.HasPrefix(region, province) {
+			return true
+		}
+	}
+	return false
 }
 
 // readTables checks the rules, and reads the institutions into the content and the insured people into the files.
