@@ -102,7 +102,7 @@ func TestHoldState(t *testing.T) {
 // TestPersonHides holds that no printing or logging of a person shows the identity.
 func TestPersonHides(t *testing.T) {
 	t.Parallel()
-	p := adapters.Person{IDType: "01", Number: "110101199003070017", Name: "synthetic"}
+	p := adapters.Person{IDType: "01", Number: "110101199003070011", Name: "synthetic"}
 	var out bytes.Buffer
 	fmt.Fprintf(&out, "%v %+v %#v %s %v", p, p, p, p, struct{ P adapters.Person }{p})
 	slog.New(slog.NewJSONHandler(&out, nil)).Info("x", slog.Any("person", p))

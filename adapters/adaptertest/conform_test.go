@@ -11,10 +11,10 @@ import (
 )
 
 var (
-	anna    = adapters.Person{IDType: "01", Number: "110101199003070017", Name: "安娜"}
-	boris   = adapters.Person{IDType: "01", Number: "110101198507150025", Name: "伯仁"}
+	anna    = adapters.Person{IDType: "01", Number: "110101199003070011", Name: "安娜"}
+	boris   = adapters.Person{IDType: "01", Number: "110101198507150029", Name: "伯仁"}
 	celia   = adapters.Person{IDType: "01", Number: "110101201012120033", Name: "赛丽"}
-	nobody  = adapters.Person{IDType: "01", Number: "110101197001010041", Name: "无名"}
+	nobody  = adapters.Person{IDType: "01", Number: "110101197001010040", Name: "无名"}
 	keepAll = adapters.Capabilities{
 		NativeHolds: true, RemembersRefusals: true, ReleaseIsFinal: true, Premiums: true,
 	}

@@ -88,10 +88,10 @@ func onEachServer(t *testing.T, test func(t *testing.T, r *region)) {
 }
 
 var (
-	anna   = adapters.Person{IDType: "01", Number: "110101199003070017", Name: "安娜"}
-	boris  = adapters.Person{IDType: "01", Number: "110101198507150025", Name: "伯仁"}
+	anna   = adapters.Person{IDType: "01", Number: "110101199003070011", Name: "安娜"}
+	boris  = adapters.Person{IDType: "01", Number: "110101198507150029", Name: "伯仁"}
 	celia  = adapters.Person{IDType: "01", Number: "110101201012120033", Name: "赛丽"}
-	nobody = adapters.Person{IDType: "01", Number: "110101197001010041", Name: "无名"}
+	nobody = adapters.Person{IDType: "01", Number: "110101197001010040", Name: "无名"}
 )
 
 const regionTables = `
@@ -99,8 +99,8 @@ create table insured (psn_no bigint primary key, certno char(18) unique, psn_nam
 	stas char(1), balc decimal(16,2) not null check (balc >= 0));
 create table flow (psn_no bigint not null, kind varchar(16), ref varbinary(64), amt decimal(16,2),
 	primary key (kind, ref), foreign key (psn_no) references insured (psn_no));
-insert into insured values (1, '110101199003070017', '安娜', '310', '1', 50.00),
-	(2, '110101198507150025', '伯仁', '310', '2', 50), (3, '110101201012120033', '赛丽', '390', '1', 0);`
+insert into insured values (1, '110101199003070011', '安娜', '310', '1', 50.00),
+	(2, '110101198507150029', '伯仁', '310', '2', 50), (3, '110101201012120033', '赛丽', '390', '1', 0);`
 
 func testStatements() mysql.Statements {
 	return mysql.Statements{

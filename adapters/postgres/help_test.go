@@ -41,10 +41,10 @@ func runTests(m *testing.M) int {
 }
 
 var (
-	anna   = adapters.Person{IDType: "01", Number: "110101199003070017", Name: "安娜"}
-	boris  = adapters.Person{IDType: "01", Number: "110101198507150025", Name: "伯仁"}
+	anna   = adapters.Person{IDType: "01", Number: "110101199003070011", Name: "安娜"}
+	boris  = adapters.Person{IDType: "01", Number: "110101198507150029", Name: "伯仁"}
 	celia  = adapters.Person{IDType: "01", Number: "110101201012120033", Name: "赛丽"}
-	nobody = adapters.Person{IDType: "01", Number: "110101197001010041", Name: "无名"}
+	nobody = adapters.Person{IDType: "01", Number: "110101197001010040", Name: "无名"}
 )
 
 // A region's table as regions have it: yuan with two places, codes as text, and a list of movements of its own.
@@ -53,8 +53,8 @@ create table insured (psn_no bigint primary key, certno char(18) unique, psn_nam
 	balc numeric(16,2) not null check (balc >= 0));
 create table flow (psn_no bigint not null references insured, kind text not null, ref text not null, amt numeric(16,2),
 	primary key (kind, ref));
-insert into insured values (1, '110101199003070017', '安娜', '310', '1', 50.00),
-	(2, '110101198507150025', '伯仁', '310', '2', 50),
+insert into insured values (1, '110101199003070011', '安娜', '310', '1', 50.00),
+	(2, '110101198507150029', '伯仁', '310', '2', 50),
 	(3, '110101201012120033', '赛丽', '390', '1', 0);`
 
 // testStatements are those of docs/core-sql.md, without the column owner_name.

@@ -141,7 +141,7 @@ func TestBothLanguages(t *testing.T) {
 }
 
 var (
-	payer    = adapters.Person{IDType: "01", Number: "110101199003070017", Name: "测试甲"}
+	payer    = adapters.Person{IDType: "01", Number: "110101199003070011", Name: "测试甲"}
 	notAfter = time.Date(2026, 12, 18, 2, 0, 30, 0, time.UTC)
 	day      = time.Date(2026, 12, 17, 17, 0, 0, 0, time.UTC) // 01:00 on the 18th in Beijing
 )

@@ -65,7 +65,7 @@ paths:
             schema: {$ref: '#/components/schemas/PersonQuestion'}
             examples:
               ask:
-                value: {person: {id_type: "01", id_number: "110101199003070017", name: 测试甲}}
+                value: {person: {id_type: "01", id_number: "110101199003070011", name: 测试甲}}
       responses:
         '200':
           description: Done, or permanently rejected. / 已办理，或永久拒绝。
@@ -101,7 +101,7 @@ paths:
             schema: {$ref: '#/components/schemas/HoldQuestion'}
             examples:
               ask:
-                value: {ref: h-1, not_after: "2026-12-18T10:00:30.000+08:00", person: {id_type: "01", id_number: "110101199003070017", name: 测试甲}, amount: "60.00", floor: "500.00"}
+                value: {ref: h-1, not_after: "2026-12-18T10:00:30.000+08:00", person: {id_type: "01", id_number: "110101199003070011", name: 测试甲}, amount: "60.00", floor: "500.00"}
       responses:
         '200':
           description: Done, or permanently rejected. / 已办理，或永久拒绝。
@@ -312,7 +312,7 @@ paths:
             schema: {$ref: '#/components/schemas/PremiumQuestion'}
             examples:
               ask:
-                value: {person: {id_type: "01", id_number: "110101199003070017", name: 测试甲}, purpose: resident_premium, year: 2027}
+                value: {person: {id_type: "01", id_number: "110101199003070011", name: 测试甲}, purpose: resident_premium, year: 2027}
       responses:
         '200':
           description: Done, or permanently rejected. / 已办理，或永久拒绝。
@@ -343,7 +343,7 @@ paths:
             schema: {$ref: '#/components/schemas/PremiumPayment'}
             examples:
               ask:
-                value: {ref: p-1, not_after: "2026-12-18T10:00:30.000+08:00", person: {id_type: "01", id_number: "110101199003070017", name: 测试甲}, purpose: resident_premium, year: 2027, amount: "400.00"}
+                value: {ref: p-1, not_after: "2026-12-18T10:00:30.000+08:00", person: {id_type: "01", id_number: "110101199003070011", name: 测试甲}, purpose: resident_premium, year: 2027, amount: "400.00"}
       responses:
         '200':
           description: Done, or permanently rejected. / 已办理，或永久拒绝。

@@ -191,9 +191,9 @@ func (b book) lastBalance(account string) (string, error) {
 
 var testAccounts = struct{ payer, suspended, resident, unknown adapters.Person }{
 	payer:     payer,
-	suspended: adapters.Person{IDType: "01", Number: "110101198507150025", Name: "测试乙"},
+	suspended: adapters.Person{IDType: "01", Number: "110101198507150029", Name: "测试乙"},
 	resident:  adapters.Person{IDType: "01", Number: "110101201012120033", Name: "测试丙"},
-	unknown:   adapters.Person{IDType: "01", Number: "110101197001010041", Name: "无名"},
+	unknown:   adapters.Person{IDType: "01", Number: "110101197001010040", Name: "无名"},
 }
 
 // TestReferenceServers: what a region's own IT copies from keeps the contract.

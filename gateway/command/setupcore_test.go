@@ -104,8 +104,8 @@ func TestCoreCheckNamesRecordedAmounts(t *testing.T) {
 	t.Parallel()
 	f := newFounding(t)
 	queries, owner := f.connectGuideDatabase(), f.read("owner.connection")
-	f.check(pgtest.Exec(t.Context(), owner, `INSERT INTO insured VALUES (2, '110101199003070017', '测试甲', '310', '1', 50),
-		(3, '110101198507150025', '测试乙', '310', '2', 50), (4, '110101201012120033', '测试丙', '390', '1', 0)`))
+	f.check(pgtest.Exec(t.Context(), owner, `INSERT INTO insured VALUES (2, '110101199003070011', '测试甲', '310', '1', 50),
+		(3, '110101198507150029', '测试乙', '310', '2', 50), (4, '110101201012120033', '测试丙', '390', '1', 0)`))
 	f.write("people.yaml", corecheck.PeopleExample+"balance: 50.00\npremium_year: 2100\n")
 	named := regexp.MustCompile(`(?s)begin with (\S+) must show one debit and one credit of (\S+) yuan each\n` +
 		`.*premium for (\d+) is recorded as (\S+) yuan\n`)

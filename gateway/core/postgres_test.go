@@ -49,8 +49,8 @@ func TestManual(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = server.Stop() })
 	owner := server.Connection(pgtest.User, "postgres")
-	people := `INSERT INTO insured VALUES (1, '110101199003070017', '买买提•吐尔逊', '310', '1', 50.00),
-		(2, '110101198507150025', '伯仁', '310', '2', 50), (3, '110101201012120033', '赛丽', '390', '1', 0);`
+	people := `INSERT INTO insured VALUES (1, '110101199003070011', '买买提•吐尔逊', '310', '1', 50.00),
+		(2, '110101198507150029', '伯仁', '310', '2', 50), (3, '110101201012120033', '赛丽', '390', '1', 0);`
 	if err = pgtest.Exec(t.Context(), owner, strings.Join(codeBlocks(t, page, "sql"), "")+people); err != nil {
 		t.Fatal(err)
 	}
@@ -91,9 +91,9 @@ func checkConformance(t *testing.T, opened adapters.Core) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	report, err := adaptertest.Conform(ctx, opened, adaptertest.ConformOptions{
-		Person:    adapters.Person{IDType: "01", Number: "110101199003070017", Name: "买买提·吐尔逊"},
-		Unknown:   adapters.Person{IDType: "01", Number: "110101197001010041", Name: "无名"},
-		Suspended: &adapters.Person{IDType: "01", Number: "110101198507150025", Name: "伯仁"},
+		Person:    adapters.Person{IDType: "01", Number: "110101199003070011", Name: "买买提·吐尔逊"},
+		Unknown:   adapters.Person{IDType: "01", Number: "110101197001010040", Name: "无名"},
+		Suspended: &adapters.Person{IDType: "01", Number: "110101198507150029", Name: "伯仁"},
 		Resident:  &adapters.Person{IDType: "01", Number: "110101201012120033", Name: "赛丽"},
 		RefPrefix: "manual-", Clock: time.Now, Attempts: 3, PremiumYear: 2100,
 	})

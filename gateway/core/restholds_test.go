@@ -68,10 +68,10 @@ func TestRESTWithoutHolds(t *testing.T) {
 	person := func(number, name string) adapters.Person {
 		return adapters.Person{IDType: "01", Number: number, Name: name}
 	}
-	suspended, resident := person("110101198507150025", "测试乙"), person("110101201012120033", "测试丙")
+	suspended, resident := person("110101198507150029", "测试乙"), person("110101201012120033", "测试丙")
 	report := adaptertest.RunCoreContract(t, opened, adaptertest.ConformOptions{
-		Person: person("110101199003070017", "测试甲"), Suspended: &suspended, Resident: &resident,
-		Unknown: person("110101197001010041", "无名"), RefPrefix: "r-", Clock: time.Now, Pause: 10 * time.Millisecond,
+		Person: person("110101199003070011", "测试甲"), Suspended: &suspended, Resident: &resident,
+		Unknown: person("110101197001010040", "无名"), RefPrefix: "r-", Clock: time.Now, Pause: 10 * time.Millisecond,
 	})
 	if !report.OK() {
 		t.Error(report)

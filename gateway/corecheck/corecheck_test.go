@@ -188,7 +188,7 @@ func decisiveExchange(p corecheck.Promise) *corecheck.Exchange {
 type leakyCore struct{ adapters.Core }
 
 func (c leakyCore) Capture(context.Context, adapters.Call, string, int64) error {
-	return errors.New("no lock on the account of 测试甲, 110101199003070017")
+	return errors.New("no lock on the account of 测试甲, 110101199003070011")
 }
 
 // TestNobodyIsShown: errors that name a person are masked in every report.
@@ -198,7 +198,7 @@ func TestNobodyIsShown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := run(t, leakyCore{newSimCore(who, 0)}, newOptions(who))
 		both := checkReport(t, r, who)
-		if r.Result != corecheck.Fails || !strings.Contains(both, "no lock on the account of 测**, 110101********0017") {
+		if r.Result != corecheck.Fails || !strings.Contains(both, "no lock on the account of 测**, 110101********0011") {
 			t.Errorf("%s, and the error is not there", r.Result)
 		}
 	})
@@ -271,12 +271,12 @@ func (e *interruptedCore) Status(ctx context.Context, hold string) (adapters.Hol
 func TestReadPeople(t *testing.T) {
 	t.Parallel()
 	for name, text := range map[string]string{
-		"another field":  "account: {id_number: \"110101199003070017\", name: 甲, age: 7}",
-		"no name":        "account: {id_number: \"110101199003070017\"}\nunknown: {id_number: \"1\", name: 乙}",
+		"another field":  "account: {id_number: \"110101199003070011\", name: 甲, age: 7}",
+		"no name":        "account: {id_number: \"110101199003070011\"}\nunknown: {id_number: \"1\", name: 乙}",
 		"nobody":         "",
-		"GBK":            "account: {id_number: \"110101199003070017\", name: \xbc\xd7}",
-		"a list of them": "account: [110101199003070017]",
-		"a fraction": "account: {id_number: \"110101199003070017\", name: 甲}\nunknown: {id_number: \"110101199003070033\", " +
+		"GBK":            "account: {id_number: \"110101199003070011\", name: \xbc\xd7}",
+		"a list of them": "account: [110101199003070011]",
+		"a fraction": "account: {id_number: \"110101199003070011\", name: 甲}\nunknown: {id_number: \"110101199003070033\", " +
 			"name: 乙}\nresident: {id_number: \"110101201012120033\", name: 丙}\npremium_year: 2100.5",
 		"too long": strings.Repeat("#", 1<<17),
 	} {

@@ -55,17 +55,17 @@ type People struct {
 	PremiumDue string `yaml:"premium_due"`
 }
 
-// PeopleExample is a template for the file of test persons. Its value is part of the released Go API.
+// PeopleExample is a template for the file of test persons.
 const PeopleExample = `# Test persons of the core system, for: gateway core check
 # 核心系统的测试人员。All of them are made up; nobody else uses the account during the run.
 account:                    # 职工医保，状态正常，可用余额至少 20.00 元 / employee scheme, in force, 20.00 yuan free
-  id_number: "110101199003070017"
+  id_number: "110101199003070011"
   name: 测试甲
 unknown:                    # 核心系统查无此人 / not known to the core
-  id_number: "110101197001010041"
+  id_number: "110101197001010040"
   name: 无名
 suspended:                  # 职工医保，已暂停参保；可省略 / employee scheme, suspended; may be left out
-  id_number: "110101198507150025"
+  id_number: "110101198507150029"
   name: 测试乙
 resident:                   # 居民医保；可省略 / resident scheme; may be left out
   id_number: "110101201012120033"
