@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
@@ -53,24 +54,62 @@ func (s *swarm) sendOpening(c *citizen, opening string) (string, error) {
 	return old, err
 }
 
-// withholdOpenings moves money while a core system has published no opening balances. After the days of the
-// estimate, only a wallet may pay.
+// withholdOpenings moves money while a core system has published no opening balances. It has an effect if a bill is
+// declined for that. Most grants are wallets, which need no figure, so it creates its own grant.
 func (s *swarm) withholdOpenings() error {
-	fits := func(g *binding) bool { return g.isLive() && g.payer.home.core != nil }
-	return withOne(s, s.bindings, fits, func(g *binding) error {
-		home, began := g.payer.home, currentDay()
-		home.core.WithholdOpenings(true)
-		defer home.core.WithholdOpenings(false)
-		b := s.newBillUnder(g, 1+s.dice.Int64N(100_00))
-		if err := s.sendForBill(b, "", b.form); err != nil {
-			return err
-		}
-		hasPaid := slices.ContainsFunc(b.last.Legs, func(l client.Leg) bool {
-			return l.Status == "placed" || l.Status == "captured"
+	fits := func(c *citizen) bool { return c.isPayer() && c.isHealthy() && c.home.core != nil }
+	return withOne(s, s.citizens, fits, func(payer *citizen) error {
+		isPatient := func(c *citizen) bool { return c.isPatient() && c.isHealthy() }
+		return withOne(s, s.citizens, isPatient, func(patient *citizen) error {
+			g, err := s.bindWithoutWallet(payer, patient)
+			if err != nil {
+				return err
+			}
+			return s.payWithoutOpening(g)
 		})
-		if hasPaid && !g.isWallet && home.rules.RequiresOpening(began) && home.rules.RequiresOpening(currentDay()) {
-			return fmt.Errorf("R-47 grant %s has paid %s without an opening balance", g.id(), b.form.Bill.ID)
-		}
-		return s.stir(s.createTopUp, s.confirmPayment, s.createRefund)
 	})
+}
+
+// bindWithoutWallet replaces the grant between two persons.
+func (s *swarm) bindWithoutWallet(payer, patient *citizen) (*binding, error) {
+	if err := s.unbind(payer, patient); err != nil {
+		return nil, err
+	}
+	g := &binding{payer: payer, patient: patient, reasons: map[string]bool{}}
+	s.bindings = append(s.bindings, g)
+	s.noteDepartures()
+	err := s.sendGrant(g, 0)
+	if err == nil && g.status == client.GrantPendingBeneficiary {
+		err = s.actOnGrant(g, patient, "/accept")
+	}
+	if err == nil && !g.isLive() {
+		err = errNoEffect
+	}
+	time.Sleep(2 * time.Second) // until both homes have the grant
+	return g, err
+}
+
+func (s *swarm) payWithoutOpening(g *binding) error {
+	home, began := g.payer.home, currentDay()
+	home.core.WithholdOpenings(true)
+	defer home.core.WithholdOpenings(false)
+	b := s.newBillUnder(g, 1+s.dice.Int64N(100_00))
+	if err := s.sendForBill(b, "", b.form); err != nil {
+		return err
+	}
+	hasPaid := slices.ContainsFunc(b.last.Legs, func(l client.Leg) bool {
+		return l.Status == "placed" || l.Status == "captured"
+	})
+	isRequired := home.rules.RequiresOpening(began) && home.rules.RequiresOpening(currentDay())
+	if hasPaid && isRequired {
+		return fmt.Errorf("R-47 grant %s has paid %s without an opening balance", g.id(), b.form.Bill.ID)
+	}
+	if err := s.stir(s.createPayment, s.createTopUp, s.confirmPayment, s.createRefund); err != nil {
+		return err
+	}
+	isDeclined := slices.ContainsFunc(b.last.Declines, func(d client.Decline) bool { return d.Code == "core_unavailable" })
+	if !isRequired || !isDeclined {
+		return errNoEffect
+	}
+	return nil
 }
