@@ -98,7 +98,7 @@ func (n *Node) checkHealth(ctx context.Context) admin.Core {
 	var refreshing sync.WaitGroup
 	defer refreshing.Wait()
 	refreshing.Go(func() { n.fitness.Refresh(brief, fitness.Fresh, 0) })
-	refreshing.Go(func() { n.checkOpenings(ctx) }) // askCore reports a core system that does not respond.
+	refreshing.Go(func() { n.checkOpenings(ctx) })
 	return n.askCore(ctx)
 }
 

@@ -9,14 +9,26 @@ import (
 	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/serving/exchange"
 	"gongji/gateway/internal/support/finding"
 )
 
-// checkOpenings renews the result of listOpenings, and reports whether the core system has responded.
-func (n *Node) checkOpenings(ctx context.Context) bool {
+// checkOpenings renews the result of listOpenings for the status. askCore reports a core system that does not respond.
+func (n *Node) checkOpenings(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, peopleWithin)
 	defer cancel()
-	return n.judgesOpenings() && !n.practice && n.exchange.CheckOpenings(ctx) == nil
+	payers := 1 // The look-ups of payments find the others.
+	if n.ledger.InForce().Format < ledger.FormatResults {
+		payers = exchange.SampleSmall
+	}
+	if n.judgesOpenings() && !n.practice {
+		_ = n.exchange.CheckOpenings(ctx, payers)
+	}
+}
+
+// isCoreReady decides whether the upgrade may finish. Nobody waits for it, so only each look-up has a timeout.
+func (n *Node) isCoreReady(ctx context.Context) bool {
+	return n.exchange.CheckOpenings(ctx, exchange.SampleLarge) == nil && n.listOpenings() == nil
 }
 
 // judgesOpenings is true on the leader, which makes the look-ups, and on every node during an upgrade.
@@ -24,14 +36,18 @@ func (n *Node) judgesOpenings() bool {
 	return n.isLeader() || n.ledger.InForce().Format < ledger.FormatResults
 }
 
+// listOpenings judges by today's rules and by later ones, which may bring a share back.
 func (n *Node) listOpenings() []admin.Finding {
-	today := date.Of(n.deps.Clock())
-	rules, err := n.ledger.InForce().Rules.At(today)
+	book, today := n.ledger.InForce().Rules, date.Of(n.deps.Clock())
+	current, err := book.At(today)
 	if err != nil || !n.judgesOpenings() {
 		return nil
 	}
-	if f := n.exchange.Openings().Judge(rules, today); f.Verdict != finding.Good {
-		return []admin.Finding{fitness.Export("", fitness.StepOpening, f)}
+	for _, rules := range book.Versions() {
+		f := n.exchange.Openings().Judge(&rules, today)
+		if rules.EffectiveFrom >= current.EffectiveFrom && f.Verdict != finding.Good {
+			return []admin.Finding{fitness.Export("", fitness.StepOpening, f)}
+		}
 	}
 	return nil
 }

@@ -76,7 +76,7 @@ func (n *Node) openUpgrade() error {
 		Ask: func(ctx context.Context) map[string]int { return n.members.AskEffects(ctx) }, // It is made later.
 	}
 	if n.deps.Core != nil && !n.practice {
-		d.IsCoreReady = func(ctx context.Context) bool { return n.checkOpenings(ctx) && n.listOpenings() == nil }
+		d.IsCoreReady = n.isCoreReady
 	}
 	n.upgrader = upgrade.New(d)
 	set := telemetry.NewMetricSet(n.registry)

@@ -20,6 +20,9 @@ const StepOpening = "opening"
 type Openings struct {
 	Fields  []string          // that the core system returns for an account, if the adapter knows them
 	Account *adapters.Account // may be nil
+	// LacksCredits means that a balance has risen this year, and that no account has shown a credit. Over HTTP, a
+	// missing field looks like that.
+	LacksCredits bool
 }
 
 // ListFields returns the value for Openings.Fields.
@@ -38,18 +41,20 @@ func ListFields(ctx context.Context, core adapters.Core) ([]string, error) {
 // Judge warns of figures that are late in the first days of a benefit year, and fails for other missing ones.
 func (o Openings) Judge(rules *policy.Rules, day date.Date) finding.Finding {
 	const (
-		en = "Return year and opening for every account, and credited under carried_over_only. Without them, an upgrade " +
-			"does not finish, and payments are declined after day 31 of the benefit year. See docs/core-sql.md#look-up-a-person."
-		zh = "请为每个账户返回 year 和 opening，设有 carried_over_only 时还须返回 credited。" +
+		en = "Return year and opening for every account, and credited under carried_over_only. Or apply rules without " +
+			"annual_share and carried_over_only. Otherwise an upgrade does not finish, and payments are declined after " +
+			"day 31 of the benefit year. See docs/core-sql.md#look-up-a-person."
+		zh = "请为每个账户返回 year 和 opening，设有 carried_over_only 时还须返回 credited；或启用不含 annual_share 和 carried_over_only 的规则。" +
 			"否则升级无法完成，且医保年度第 31 天之后将拒绝支付。见 docs/core-sql.md#look-up-a-person。"
 	)
 	lacks := func(field string) bool { return o.Fields != nil && !slices.Contains(o.Fields, field) }
 	isLate := o.Account != nil && o.Account.InYear(rules.BenefitYear(day)).Provisional
 	switch {
 	case !rules.UsesOpening():
-	case lacks("year"), lacks("opening"), rules.CarriedOver && lacks("credited"),
-		isLate && (o.Account.Year == 0 || rules.RequiresOpening(day)):
+	case lacks("year"), lacks("opening"), isLate && (o.Account.Year == 0 || rules.RequiresOpening(day)):
 		return finding.Fail("the core system does not return this year's opening balances", "核心系统未返回本年度的年初余额").Fix(en, zh)
+	case rules.CarriedOver && (o.LacksCredits || lacks("credited")):
+		return finding.Fail("the core system does not return this year's credits", "核心系统未返回本年度的划入金额").Fix(en, zh)
 	case isLate:
 		return finding.Warn("the core system has not published this year's opening balances, so quotas are estimates",
 			"核心系统尚未公布本年度的年初余额，额度为估算值").Fix(en, zh)

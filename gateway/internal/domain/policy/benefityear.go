@@ -18,8 +18,11 @@ func (w *WalletRules) BenefitYear(day date.Date) int {
 	return day.Year()
 }
 
-// UsesOpening reports whether a limit depends on an account's figures of the benefit year.
-func (r *Rules) UsesOpening() bool { return r.AnnualShare != money.NoShare || r.CarriedOver }
+// UsesOpening reports whether a limit depends on an account's figures of the benefit year. An interim share does
+// not count, because it ends when such figures become required.
+func (r *Rules) UsesOpening() bool {
+	return r.AnnualShare != money.NoShare && !r.HasInterimShare() || r.CarriedOver
+}
 
 // RequiresOpening reports whether an account gives no money on a day unless its opening balance is published.
 func (r *Rules) RequiresOpening(day date.Date) bool {

@@ -87,7 +87,7 @@ const (
 func (o OwnAccount) Valid() bool { return o == OwnExhaust || o == OwnZeroOnly }
 
 // Source says where a figure of the rules comes from: a document, a requirement, or "invented". Nothing is decided
-// by it.
+// by it, except by interimShare.
 type Source struct {
 	Figure string // a key of the rules, or a key and a purpose or scope: "visit_limits.outpatient"
 	Text   string

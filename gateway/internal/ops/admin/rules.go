@@ -19,6 +19,7 @@ import (
 	"gongji/gateway/internal/formats/rulebook"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/serving/exchange"
 	"gongji/gateway/internal/support/finding"
 )
 
@@ -102,11 +103,13 @@ func (s *Server) setRules(w http.ResponseWriter, r *http.Request) (any, error) {
 	if rules, err = s.resolveRules(&rules); err != nil {
 		return nil, err
 	}
-	if rules.NeedsResultsFormat() && s.Ledger.InForce().Format < ledger.FormatResults {
-		return nil, refuseWith(code.WrongState,
-			"Nodes of the earlier release cannot read rules without annual_share, or with a birth_certificate_id_type of "+
-				"more than four digits. Finish the upgrade first. See gateway status.",
-			"旧版本的节点无法读取未设置 annual_share 或 birth_certificate_id_type 超过四位的规则。请先完成升级，见 gateway status。")
+	if s.Ledger.InForce().Format < ledger.FormatResults {
+		if rules = rules.WithInterimShare(); rules.NeedsResultsFormat() {
+			return nil, refuseWith(code.WrongState,
+				"Nodes of the earlier release cannot read a birth_certificate_id_type of more than four digits. "+
+					"Finish the upgrade first. See gateway status.",
+				"旧版本的节点无法读取超过四位的 birth_certificate_id_type。请先完成升级，见 gateway status。")
+		}
 	}
 	data, err := policy.EncodeRules(rules)
 	if err != nil {
@@ -129,13 +132,14 @@ func (s *Server) setRules(w http.ResponseWriter, r *http.Request) (any, error) {
 func (s *Server) requireOpenings(ctx context.Context, next *policy.Rules) error {
 	today := date.Of(s.Now())
 	current, none := s.Ledger.InForce().Rules.At(today)
-	if !next.UsesOpening() || none == nil && next.AnnualShare == current.AnnualShare &&
+	if !next.UsesOpening() || none == nil && current.UsesOpening() && next.AnnualShare == current.AnnualShare &&
 		next.CarriedOver == current.CarriedOver && slices.Equal(next.PurposeShares, current.PurposeShares) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	if err := s.Exchange.CheckOpenings(ctx); err != nil && none == nil && !current.UsesOpening() {
+	err := s.Exchange.CheckOpenings(ctx, exchange.SampleSmall)
+	if err != nil && none == nil && !current.UsesOpening() {
 		return refuse(code.CoreUnavailable)
 	}
 	if f := s.Exchange.Openings().Judge(next, today); f.Verdict == finding.Failed {

@@ -30,7 +30,7 @@ func (r Reader) summarizeRules(c *ledger.SetRules) (*admin.ActSummary, error) {
 			"没有可比较的版本，请阅读请求中的全文。")
 		return s, nil //nolint:nilerr // The region has no rules for that day.
 	}
-	changes, err := rulebook.Diff(*old, next)
+	changes, err := rulebook.Diff(old.WithoutInterimShare(), next.WithoutInterimShare())
 	var removed, changed, added []rulebook.Change
 	for _, change := range changes {
 		switch {

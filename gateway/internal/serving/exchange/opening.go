@@ -3,7 +3,6 @@ package exchange
 // This file notices a core system that does not return the year's opening balances.
 
 import (
-	"cmp"
 	"context"
 	"sync"
 
@@ -11,7 +10,6 @@ import (
 	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -21,6 +19,8 @@ type seenOpenings struct {
 
 	mu    sync.Mutex
 	owner person.Person
+
+	hasCredits bool // in any account
 }
 
 // lookUpAccount is Core.Person, and notes the opening balance of an account that may pay.
@@ -30,8 +30,13 @@ func (s *Exchange) lookUpAccount(ctx context.Context, who person.Person) (adapte
 	seen := &s.openings
 	seen.mu.Lock()
 	defer seen.mu.Unlock()
+	isLate := a.InYear(adapters.YearOf(ctx, s.Now())).Provisional
+	if err == nil && mayPay && !isLate {
+		seen.hasCredits = seen.hasCredits || a.Credited > 0
+		seen.LacksCredits = !seen.hasCredits && (seen.LacksCredits || a.Balance > a.Opening)
+	}
 	switch {
-	case err == nil && mayPay && a.InYear(adapters.YearOf(ctx, s.Now())).Provisional:
+	case err == nil && mayPay && isLate:
 		seen.Account, seen.owner = new(a), who
 	case seen.Account != nil && (err == nil || isRefusal(err)) && seen.owner.Equal(who):
 		seen.Account, seen.owner = nil, person.Person{}
@@ -46,9 +51,9 @@ func (s *Exchange) Openings() fitness.Openings {
 	return s.openings.Openings
 }
 
-// CheckOpenings renews Openings. It looks up the remembered account, and then one payer, or before the
-// upgrade a whole sample.
-func (s *Exchange) CheckOpenings(ctx context.Context) error {
+// CheckOpenings renews Openings. It looks up the remembered account, and then up to so many payers, until one has no
+// opening balance. A few broken accounts are no error.
+func (s *Exchange) CheckOpenings(ctx context.Context, payers int) error {
 	if s.Core == nil {
 		return nil
 	}
@@ -63,17 +68,25 @@ func (s *Exchange) CheckOpenings(ctx context.Context) error {
 	if owner.IDType != "" {
 		_, _, _ = s.coreFacts(ctx, owner) // After an error, the account stays remembered.
 	}
-	sample, err := leader.ReadOwnState(s.Log, s.Ledger, s.samplePeople)
-	isUpgraded, hasResponse := s.Ledger.InForce().Format >= ledger.FormatResults, false
+	sample, err := s.samplePeople(payers)
+	responses, failures := 0, 0
 	for _, sealed := range sample {
 		f, failed := s.findInCore(ctx, sealed)
-		err, hasResponse = cmp.Or(failed, err), hasResponse || failed == nil
-		mayPay := f.standing.Known && policy.CheckPayer(f.standing.Scheme, f.standing.Status) == nil
-		if mayPay && (isUpgraded || s.Openings().Account != nil) {
+		if failed != nil {
+			if err, failures = failed, failures+1; failures > responses+failingMax {
+				return err
+			}
+			continue
+		}
+		responses++
+		if f.standing.Known && policy.CheckPayer(f.standing.Scheme, f.standing.Status) == nil {
+			payers--
+		}
+		if payers == 0 || s.Openings().Account != nil {
 			break
 		}
 	}
-	if hasResponse && ctx.Err() == nil { // One broken account does not count.
+	if responses > 0 && ctx.Err() == nil {
 		return nil
 	}
 	return err

@@ -30,7 +30,7 @@ func (w *walletFamily) wantOpenings(want finding.Verdict) {
 	w.t.Helper()
 	r, today := w.Regions[beijing], date.Of(time.Now())
 	rules, err := r.Ledger.InForce().Rules.At(today)
-	w.must(errors.Join(err, r.Exchange.CheckOpenings(w.t.Context())))
+	w.must(errors.Join(err, r.Exchange.CheckOpenings(w.t.Context(), 1)))
 	if f := r.Exchange.Openings().Judge(rules, today); f.Verdict != want {
 		w.t.Errorf("on %s, the status has %v, want %s", today, f, want)
 	}

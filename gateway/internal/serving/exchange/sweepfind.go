@@ -24,7 +24,12 @@ const (
 	sweepRetryMin = time.Second // first wait before a page that lacks answers is tried again; it doubles
 	sweepRetryMax = time.Minute // the longest such wait
 	failingMax    = 8           // if more lookups of a page fail, the fault is not in single accounts
-	sampleMax     = 8           // people whom CheckPeople looks up
+)
+
+// How many people a check of the core system looks up. Person numbers are random, so the first ones are a fair sample.
+const (
+	SampleSmall = 8              // while somebody waits for the result
+	SampleLarge = ledger.PageMax // the payers of one page of grants
 )
 
 // personFinding is what the check has learned about a person. The zero value changes nothing.
@@ -152,13 +157,13 @@ var errNobodyKnown = bilingual.Errorf("the core system knows nobody in a sample 
 
 // CheckPeople finds an empty or garbled account table before the daily check does. It normally needs one lookup.
 func (s *Exchange) CheckPeople(ctx context.Context) error {
-	sample, err := leader.ReadOwnState(s.Log, s.Ledger, s.samplePeople)
+	sample, err := s.samplePeople(SampleSmall)
 	if err != nil || len(sample) == 0 {
 		return nil //nolint:nilerr // an unreadable state is not the core system's fault, and is reported separately
 	}
 	for _, sealed := range sample {
 		f, _ := s.findInCore(ctx, sealed)
-		renamed := f.reason == adapters.ReasonIdentity && len(sample) == sampleMax // A few people can change their names.
+		renamed := f.reason == adapters.ReasonIdentity && len(sample) == SampleSmall // A few can change their names.
 		if f.reason != adapters.ReasonUnknownPerson && !renamed {
 			return nil
 		}
@@ -166,23 +171,32 @@ func (s *Exchange) CheckPeople(ctx context.Context) error {
 	return errNobodyKnown
 }
 
-// samplePeople returns the encrypted identities of some people with open grants, by person number.
-func (s *Exchange) samplePeople(v ledger.View) (map[string][]byte, error) {
+// samplePeople returns the encrypted identities of some payers with open grants, by person number. Beneficiaries
+// only complete a small sample.
+func (s *Exchange) samplePeople(payers int) (map[string][]byte, error) {
 	sample := map[string][]byte{}
-	for _, side := range []ledger.SweepSide{ledger.SweepPayers, ledger.SweepBeneficiaries} {
-		page, err := v.SweepPage(ledger.SweepRecord{Side: side}, s.Now())
-		if err != nil {
-			return nil, err
+	err := s.readOwnState(func(v ledger.View) error {
+		if err := s.fillSample(v, ledger.SweepPayers, sample, max(payers, SampleSmall)); err != nil {
+			return err
 		}
-		for _, i := range page.Items {
-			_, p, err := s.findInState(v, i.Person)
-			if err != nil || len(sample) == sampleMax {
-				return sample, err
-			}
-			if p != nil && !i.Over {
-				sample[i.Person] = p.Sealed
-			}
+		return s.fillSample(v, ledger.SweepBeneficiaries, sample, SampleSmall)
+	})
+	return sample, err
+}
+
+func (s *Exchange) fillSample(v ledger.View, side ledger.SweepSide, sample map[string][]byte, size int) error {
+	page, err := v.SweepPage(ledger.SweepRecord{Side: side}, s.Now())
+	if err != nil {
+		return err
+	}
+	for _, i := range page.Items {
+		_, p, err := s.findInState(v, i.Person)
+		if err != nil || len(sample) >= size {
+			return err
+		}
+		if p != nil && !i.Over {
+			sample[i.Person] = p.Sealed
 		}
 	}
-	return sample, nil
+	return nil
 }

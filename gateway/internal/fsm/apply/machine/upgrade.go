@@ -11,6 +11,7 @@ import (
 	"gongji/gateway/internal/fsm/apply/closing"
 	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/apply/payer"
+	"gongji/gateway/internal/fsm/apply/people"
 	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -84,6 +85,7 @@ func prepareFormats(x *journal.Tx, from, to int) {
 	if reaches(ledger.FormatResults) {
 		payer.ConvertDebts(x)
 		payer.ReportLostPayouts(x)
+		people.EndInterimShares(x)
 	}
 }
 

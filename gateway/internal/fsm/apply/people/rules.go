@@ -45,6 +45,9 @@ func SetRules(x *journal.Tx, now time.Time, c *ledger.SetRules) state.Outcome {
 	if rules.Region != string(x.Self) {
 		return state.Refuse(code.InvalidRegion)
 	}
+	if !x.ReplaysBefore(ledger.FormatResults) { // The approval may come after the upgrade.
+		rules = rules.WithoutInterimShare()
+	}
 	data, err := policy.EncodeRules(rules) // one form in the state, however the document was written
 	if err != nil {
 		return state.Outcome{Code: code.InvalidRequest, Detail: err.Error()}
@@ -79,6 +82,24 @@ func SetRules(x *journal.Tx, now time.Time, c *ledger.SetRules) state.Outcome {
 	x.Rules, x.InForceChanged = book, true
 	x.Set(key, data)
 	return state.Accept(day)
+}
+
+// EndInterimShares is a part of the entry that raises the format, so no bill is declined for such a share in between.
+func EndInterimShares(x *journal.Tx) {
+	for _, v := range x.Rules.Versions() {
+		if !v.HasInterimShare() {
+			continue
+		}
+		rules := v.WithoutInterimShare()
+		data, unwritten := policy.EncodeRules(rules)
+		book, err := x.Rules.With(rules, rules.EffectiveFrom)
+		if err = errors.Join(unwritten, err); err != nil {
+			x.Fail(err)
+			return
+		}
+		x.Rules, x.InForceChanged = book, true
+		x.Set(state.Key(state.KeyMeta, ledger.MetaRules+rules.EffectiveFrom.String()), data)
+	}
 }
 
 // restartPremiumPasses retries the premiums that new rules for today change, because the season may end tonight.
