@@ -27,6 +27,7 @@ func (p *testNode) awaitReadiness(words string, present bool) {
 }
 
 // TestMisleadingConfiguration: a node rejects it. A restored node starts with the old meaning, and warns.
+// One start with a corrected file ends that exemption.
 func TestMisleadingConfiguration(t *testing.T) {
 	t.Parallel()
 	f := newTestbed(t, beijing)
@@ -43,9 +44,19 @@ func TestMisleadingConfiguration(t *testing.T) {
 		p.stop()
 	}
 	f.require(os.WriteFile(filepath.Join(p.cfg.DataDir, generation.ListRestoreMarkers(false)[0]), nil, 0o600))
+	corrected := p.cfg
 	p.cfg = octal
+	for range 2 {
+		startAll(t, p)
+		p.awaitReadiness("retention.years: 030 is an octal number", true)
+		p.stop()
+	}
+	p.cfg = corrected
 	startAll(t, p)
-	p.awaitReadiness("retention.years: 030 is an octal number", true)
+	p.stop()
+	if _, err = node.New(octal, p.deps); !errors.Is(err, config.ErrInvalid) {
+		t.Fatalf("the start after a later edit: %v", err)
+	}
 }
 
 // TestChangedPIN: a node logs in to a restarted key module with the new PIN in its file.

@@ -196,7 +196,7 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 		n.openGenerations, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
 		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openUpkeep, n.openAPI, n.openAdmin,
 		n.openBackups, n.registerVersion, n.registerDays, n.registerCoreFault, n.registerRecovery, n.openRetention,
-		n.anchorTargets, n.openFitness,
+		n.anchorTargets, n.openFitness, n.endExemption,
 	} {
 		if err := step(); err != nil {
 			return nil, errors.Join(n.explainOwner(err), n.close())

@@ -16,14 +16,18 @@ import (
 )
 
 // TestPlaintextDatabaseStopsANode: only a restored node starts without a choice of TLS, and it names the fix.
+// After one start with that choice, it is a node like any other.
 func TestPlaintextDatabaseStopsANode(t *testing.T) {
 	t.Parallel()
-	const fix = "add sslmode=verify-full"
+	const unsafe, fix = "host=db.invalid user=gateway", "add sslmode=verify-full"
 	adapter := config.Default().Adapter
 	adapter.Kind, adapter.Postgres.ConnectionFile = config.AdapterPostgres, filepath.Join(t.TempDir(), "connection")
-	if err := os.WriteFile(adapter.Postgres.ConnectionFile, []byte("host=db.invalid user=gateway"), 0o600); err != nil {
-		t.Fatal(err)
+	connect := func(connection string) {
+		if err := os.WriteFile(adapter.Postgres.ConnectionFile, []byte(connection), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
+	connect(unsafe)
 
 	p := newTestbed(t, shanghai).newListeningNode()
 	p.deps.Core = adaptertest.NewCore(1, time.Now, adaptertest.Faults{})
@@ -44,5 +48,13 @@ func TestPlaintextDatabaseStopsANode(t *testing.T) {
 			return strings.Contains(string(body), fix)
 		})
 		p.stop()
+	}
+
+	connect("user=gateway host=" + t.TempDir()) // A socket needs no TLS.
+	p.start()
+	p.stop()
+	connect(unsafe)
+	if _, err := node.New(p.cfg, p.deps); err == nil || !strings.Contains(err.Error(), fix) {
+		t.Fatalf("the start after a later edit: %v", err)
 	}
 }

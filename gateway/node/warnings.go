@@ -117,6 +117,18 @@ func (n *Node) rejectMisleading() error {
 	return nil
 }
 
+// endExemption makes a restored node like any other, at its first start with settings that need no excuse.
+func (n *Node) endExemption() error {
+	database, ok := n.deps.Core.(interface{ AwaitsConnection() bool })
+	if ok && database.AwaitsConnection() || len(n.cfg.ListMisleading()) > 0 {
+		return nil
+	}
+	if err := markersOf(n.deps.FS, n.cfg.DataDir).ForgetRestore(); err != nil { // A restored node always starts.
+		n.deps.Logger.Warn("failed to remove a marker file; retrying at the next start", slog.String("error", err.Error()))
+	}
+	return nil
+}
+
 func (n *Node) listConfigWarnings() []string {
 	var warnings []string
 	for _, m := range n.cfg.ListMisleading() {

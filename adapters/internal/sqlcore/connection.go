@@ -35,6 +35,12 @@ func HideQuoted(message string) string { return quoted.ReplaceAllString(message,
 // unusable is the Database of an invalid connection, until the connection is corrected.
 type unusable struct{ cause error }
 
+// AwaitsConnection reports whether the core has opened only because of Options.AwaitConnection, and still waits.
+func (c *Core) AwaitsConnection() bool {
+	_, waits := c.connection.list.Load().servers[0].pool.(unusable)
+	return waits
+}
+
 func listUnusable(cause error) []Server {
 	// The cause becomes a text, because ErrSetup would fail Open.
 	db := unusable{bilingual.JoinedError(cause.Error())}

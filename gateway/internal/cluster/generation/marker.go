@@ -41,9 +41,12 @@ type Markers struct{ Folder Folder }
 // IsPractice reports whether the folder has a practice restore.
 func (m Markers) IsPractice() bool { return m.Folder.Has(PracticeFile) }
 
-// IsRestored reports whether a restore has filled the folder. Its node starts although its settings, which may come
-// from an earlier release, would stop another node.
+// IsRestored reports whether a restore has filled the folder. Until ForgetRestore, its node starts although its
+// settings, which may come from an earlier release, would stop another node.
 func (m Markers) IsRestored() bool { return m.Folder.Has(restoredFile) }
+
+// ForgetRestore makes IsRestored false.
+func (m Markers) ForgetRestore() error { return m.remove(restoredFile) }
 
 // CheckMayStart returns ErrSuperseded for the folder of a superseded node.
 func (m Markers) CheckMayStart() error {
