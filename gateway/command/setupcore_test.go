@@ -95,7 +95,7 @@ func TestCreateChecksTheCoreSystem(t *testing.T) {
 	f.copyChanged("region.yaml", "region.yaml", "invitation: invite", "invitation: second")
 	f.copyChanged("region.yaml", "region.yaml", "safe: safe", "safe: second-safe")
 	f.copyChanged("region.yaml", "region.yaml", "target: backup", "target: "+t.TempDir())
-	f.mustRefuse("region create @region.yaml --dir @sh1", `core\.connection already serves a region`)
+	f.mustRefuse("region create @region.yaml --dir @sh1", `core\.connection was chosen for another region`)
 }
 
 // TestCoreCheckNamesRecordedAmounts (R-47): the check ends with the amounts that the region's own tables have if the

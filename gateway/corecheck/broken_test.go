@@ -4,6 +4,7 @@ package corecheck_test
 
 import (
 	"bufio"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -171,10 +172,10 @@ func startBrokenServer(t *testing.T, change []string) adapters.Core {
 // referencePeople are the persons in the reference server's file of accounts.
 func referencePeople() corecheck.People {
 	return corecheck.People{
-		Account:   corecheck.Person{IDType: "01", IDNumber: "110101199003070017", Name: "测试甲"},
-		Suspended: &corecheck.Person{IDType: "01", IDNumber: "110101198507150025", Name: "测试乙"},
+		Account:   corecheck.Person{IDType: "01", IDNumber: "110101199003070011", Name: "测试甲"},
+		Suspended: &corecheck.Person{IDType: "01", IDNumber: "110101198507150029", Name: "测试乙"},
 		Resident:  &corecheck.Person{IDType: "01", IDNumber: "110101201012120033", Name: "测试丙"},
-		Unknown:   corecheck.Person{IDType: "01", IDNumber: "110101197001010041", Name: "无名"}, PremiumYear: 2100,
+		Unknown:   corecheck.Person{IDType: "01", IDNumber: "110101197001010040", Name: "无名"}, PremiumYear: 2100,
 		Balance: "4084.00",
 	}
 }
@@ -212,9 +213,9 @@ func TestBrokenServers(t *testing.T) {
 func checkClaims(t *testing.T, system adapters.Core) {
 	t.Helper()
 	for _, region := range []string{"110000", "310000", "110000"} {
-		if isOwn, err := generation.ClaimCore(t.Context(), system, region, false); err != nil ||
-			isOwn != (region == "110000") {
-			t.Errorf("the claim of %s: %t, %v", region, isOwn, err)
+		err := generation.ClaimCore(t.Context(), system, region, false)
+		if want := map[string]error{"310000": generation.ErrCoreClaimed}[region]; !errors.Is(err, want) {
+			t.Errorf("the claim of %s: %v", region, err)
 		}
 	}
 }
@@ -225,10 +226,9 @@ func TestOneRegionClaimsAServer(t *testing.T) {
 	system := startBrokenServer(t, nil)
 	checkClaims(t, system)
 	require(t, generation.CorePlace(system).Fence.RaiseGeneration(t.Context(), adapters.Generation{History: "earlier"}))
-	for _, startsAgain := range []bool{false, true} {
-		isOwn, err := generation.ClaimCore(t.Context(), system, "110000", startsAgain)
-		if err != nil || isOwn != startsAgain {
-			t.Errorf("starts again: %t, gets the system: %t, %v", startsAgain, isOwn, err)
+	for startsAgain, want := range map[bool]error{false: generation.ErrCoreUsed, true: nil} {
+		if err := generation.ClaimCore(t.Context(), system, "110000", startsAgain); !errors.Is(err, want) {
+			t.Errorf("starts again: %t, got %v", startsAgain, err)
 		}
 	}
 }

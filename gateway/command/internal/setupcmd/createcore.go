@@ -3,8 +3,8 @@ package setupcmd
 // This file makes sure that a new region has its own core system, and reads the right amounts from it.
 
 import (
-	"cmp"
 	"context"
+	"errors"
 
 	"gongji/adapters"
 	"gongji/gateway/command/internal/cli"
@@ -14,6 +14,7 @@ import (
 	"gongji/gateway/internal/cluster/generation"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/person"
+	"gongji/internal/bilingual"
 )
 
 func (r *newRegion) checkCore(ctx context.Context, c *nodecmd.Checker) error {
@@ -48,14 +49,39 @@ func (r *newRegion) checkAccounts(ctx context.Context, c *nodecmd.Checker, syste
 	if err = r.compareOpening(c, a); err != nil {
 		return cli.RefusedErrorf("%s: %w", "core_sample", err)
 	}
+	return r.claimCore(ctx, system)
+}
+
+func (r *newRegion) claimCore(ctx context.Context, system adapters.Core) error {
 	startsAgain := len(r.invitation.Replaces) > 0 || r.invitation.DiscardsHistory
-	if isOwn, failed := generation.ClaimCore(ctx, system, r.conf.Region, startsAgain); !isOwn {
-		return cmp.Or(failed, cli.RefuseWith("the core system in %[1]s already serves a region: name the system of "+
-			"region %[2]s there. If this region has run before, use gateway region restore",
-			"%[1]s 指向的核心系统已被某个统筹区使用：请改为统筹区 %[2]s 自己的系统。如果本统筹区曾经运行过，请执行 gateway region restore",
-			r.nameCore(), r.conf.Region))
+	err := generation.ClaimCore(ctx, system, r.conf.Region, startsAgain)
+	switch {
+	case errors.Is(err, generation.ErrCoreUsed):
+		return cli.RefuseWith("the core system in %[1]s already serves a region: name the system of region %[2]s there. "+
+			"If this region has run before, use gateway region restore, or see docs/operations/setup.md#start-again",
+			"%[1]s 指向的核心系统已被某个统筹区使用：请改为统筹区 %[2]s 自己的系统。如果本统筹区曾经运行过，"+
+				"请执行 gateway region restore，或参阅 docs/operations/setup.md 的“重新开始”", r.nameCore(), r.conf.Region)
+	case errors.Is(err, generation.ErrCoreClaimed):
+		return cli.RefuseWith("the core system in %[1]s was chosen for another region: name the system of region %[2]s "+
+			"there. If the other region made the mistake, it corrects its setup, and the system's administrator must %[3]s",
+			"%[1]s 指向的核心系统已被另一个统筹区选用：请改为统筹区 %[2]s 自己的系统。如果是对方选错，"+
+				"应由对方更正其设置，再请该系统的管理员%[3]s", r.nameCore(), r.conf.Region, describeUndo(r.conf.Adapter))
 	}
-	return nil
+	return err
+}
+
+// describeUndo says how a claim is deleted.
+func describeUndo(a config.Adapter) bilingual.Text {
+	if a.Kind == config.AdapterREST && a.REST.NativeHolds {
+		return bilingual.Format("delete the stored release with the reference %s, which has moved no money",
+			"删除流水号为 %s 的释放记录，该记录不涉及资金", generation.ClaimRef)
+	}
+	schema := a.Postgres.Schema
+	if a.UsesMySQL() {
+		schema = a.MySQL.Schema
+	}
+	return bilingual.Format("run: DELETE FROM %s.act WHERE kind = 'release' AND ref = '%s'",
+		"执行：DELETE FROM %s.act WHERE kind = 'release' AND ref = '%s'", schema, generation.ClaimRef)
 }
 
 // compareOpening skips a provisional figure, because that is the gateway's own estimate.

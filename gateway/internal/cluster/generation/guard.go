@@ -166,21 +166,36 @@ func (p Place) findTraces(ctx context.Context) (adapters.Generation, bool, error
 	return g, used, err
 }
 
-// ClaimCore reserves a core system for a new region, and reports false if it already serves one. A region that
-// discards its history may keep its system.
+// ClaimRef is the reference of the release with which ClaimCore reserves a core system.
+const ClaimRef = adapters.CheckRefPrefix + "region"
+
+// The rejections of ClaimCore.
+var (
+	ErrCoreUsed    = errors.New("generation: the core system already serves a region")
+	ErrCoreClaimed = errors.New("generation: the core system is reserved for another region")
+)
+
+// ClaimCore reserves a core system for a new region. A region that discards its history may keep its system.
 //
 // A region that has not started yet has left no history. So the claim is the release of a hold that does not exist:
-// it moves no money, and every core system rejects the same reference for another hold as a conflict.
-func ClaimCore(ctx context.Context, core adapters.Core, region string, discardsHistory bool) (bool, error) {
-	const ref = adapters.CheckRefPrefix + "region"
-	if _, used, err := CorePlace(core).findTraces(ctx); err != nil || used && !discardsHistory {
-		return false, err
+// it moves no money, and every core system rejects the same reference for another hold as a conflict. The claim ends
+// when the core system's administrator deletes that release. Errors: ErrCoreUsed, ErrCoreClaimed, the core system's.
+func ClaimCore(ctx context.Context, core adapters.Core, region string, discardsHistory bool) error {
+	_, used, err := CorePlace(core).findTraces(ctx)
+	if err != nil {
+		return err
 	}
-	err := core.Release(ctx, adapters.Call{Ref: ref}, ref+"-"+region)
-	if reason := adapters.ReasonOf(err); reason != "" {
-		return reason != adapters.ReasonConflict, nil
+	if used && !discardsHistory {
+		return ErrCoreUsed
 	}
-	return err == nil, err
+	err = core.Release(ctx, adapters.Call{Ref: ClaimRef}, ClaimRef+"-"+region)
+	switch reason := adapters.ReasonOf(err); {
+	case reason == adapters.ReasonConflict:
+		return ErrCoreClaimed
+	case reason != "":
+		return nil
+	}
+	return err
 }
 
 // hasGatewayHold reports whether a core system has an open hold that does not come from `gateway core check`.
