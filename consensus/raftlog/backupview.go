@@ -1,10 +1,11 @@
 package raftlog
 
-// This file reads the state in a backup without restoring it.
+// This file reads the state in a backup or a snapshot without restoring it.
 
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"time"
 
@@ -38,12 +39,30 @@ func ViewBackup(from string, view func(r consensus.Reader, index uint64, stamp t
 
 // ViewBackup is like the function ViewBackup, but unpacks a snapshot in a folder from s.
 func (s Scratch) ViewBackup(from string, view func(r consensus.Reader, index uint64, stamp time.Time) error) error {
-	fs := vfs.Default
-	saved, err := ReadBackup(fs, from)
+	saved, err := ReadBackup(vfs.Default, from)
 	if err != nil {
 		return err
 	}
-	show := func(c consensus.Snapshot) error { return view(c.State, c.Index, c.Stamp) }
+	return s.viewSnapshot(from, saved.Bytes, func(c consensus.Snapshot) error { return view(c.State, c.Index, c.Stamp) })
+}
+
+// ViewNewest calls view with the newest snapshot in the folder of a node, which may be running. It verifies only the
+// blocks that view reads. Errors: ErrNoBackup, ErrSnapshot (also if the node removes it meanwhile), and those of view.
+func (s Scratch) ViewNewest(dir string, view func(consensus.Snapshot) error) error {
+	fs := vfs.Default
+	checkpoints := newSnapshotStore(fs, newDirs(fs, dir).checkpoints, slog.New(slog.DiscardHandler))
+	newest, err := checkpoints.newestMeta()
+	if err != nil {
+		return err
+	}
+	if newest.ID == "" {
+		return fmt.Errorf("%w in %s", ErrNoBackup, checkpoints.dir)
+	}
+	return s.viewSnapshot(fs.PathJoin(checkpoints.dir, newest.ID), newest.Size, view)
+}
+
+func (s Scratch) viewSnapshot(from string, size int64, show func(consensus.Snapshot) error) error {
+	fs := vfs.Default
 	packed, err := fs.Open(fs.PathJoin(from, tarName))
 	if fault.IsNotExist(err) {
 		return kv.ViewCheckpoint(fs, fs.PathJoin(from, dbName), show)
@@ -51,7 +70,7 @@ func (s Scratch) ViewBackup(from string, view func(r consensus.Reader, index uin
 	if err != nil {
 		return fmt.Errorf("open a snapshot: %w", err)
 	}
-	err = s(saved.Bytes, func(dir string) error {
+	err = s(size, func(dir string) error {
 		if failed := untar(fs, dir, packed); failed != nil {
 			return failed
 		}

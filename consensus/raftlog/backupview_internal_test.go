@@ -24,7 +24,9 @@ func TestViewReceivedSnapshot(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	state, snapshots, logger := filepath.Join(t.TempDir(), "cut"), t.TempDir(), slog.New(slog.DiscardHandler)
+	state, node, logger := filepath.Join(t.TempDir(), "cut"), t.TempDir(), slog.New(slog.DiscardHandler)
+	snapshots := newDirs(vfs.Default, node).checkpoints
+	must(makeDir(vfs.Default, snapshots))
 	s := kv.New(kv.Config{FS: vfs.Default, Dir: t.TempDir(), MemTableSize: 256 << 10, Logger: logger})
 	must(s.OpenLive())
 	entry := s.NewTxn(s.CurrentMark().Digest, 7, 9)
@@ -42,6 +44,11 @@ func TestViewReceivedSnapshot(t *testing.T) {
 	must(ViewBackup(filepath.Join(snapshots, sink.ID()), func(r consensus.Reader, index uint64, stamp time.Time) error {
 		value, _ := r.Get([]byte("k"))
 		seen = string(value) == "v" && index == 7 && stamp.UnixMicro() == 9
+		return nil
+	}))
+	must(Scratch(useSystemFolder).ViewNewest(node, func(c consensus.Snapshot) error {
+		value, _ := c.State.Get([]byte("k"))
+		seen = seen && string(value) == "v"
 		return nil
 	}))
 	if !seen {

@@ -23,6 +23,7 @@ var formatUsers = []string{
 	"gateway/internal/cluster/upgrade",                   // It is the gate.
 	"gateway/internal/simtest",                           // Its fixtures write old data.
 	"gateway/command/internal/authority/officestatus.go", // It reads the format in the members' stored reports.
+	"gateway/internal/ops/overview/upgrade.go",           // It reads the format in the previous release's state.
 }
 
 func checkOldFormats(t *Tree) []Finding {

@@ -92,13 +92,14 @@ func (f *federation) setUp() {
 	f.awaitVersion()
 	for _, r := range f.regions {
 		check := "gateway check"
-		if f.isLax && r == f.beijing {
-			check = "! gateway check > said.txt && cat said.txt && grep -E 'FAIL +platforms' said.txt"
+		if f.isLax { // The release's built-in rules have a premium without its year, but today's do not.
+			due := map[*region]string{f.beijing: "platforms", f.shanghai: "rules .*without its year"}[r]
+			check = "! gateway check > said.txt && cat said.txt && grep -E 'FAIL +" + due + "' said.txt"
 		}
 		f.retry(r.nodes[2].folder, check, `ok +kafka`, `ok +roots .*2 of 3`, `(ok|warn) +rules`)
 		f.awaitLinks(r)
 	}
-	f.retry(f.shanghai.nodes[2].folder, "gateway check", `warn +rules .*invented test data`)
+	f.retry(f.shanghai.nodes[2].folder, "gateway check || true", `warn +rules .*invented`)
 	pay := fill(f.t, f.setupStep("Try it on one machine").blocks(3)[2], "bj-", "110000/", "sh-", "310000/")
 	f.run("", pay, trialIsPaid)
 	f.awaitOutput("lin", "gateway status", `(?s)leader .*: bj\d.*link .*: 310000.*ok +core`)

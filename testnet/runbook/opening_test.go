@@ -7,6 +7,8 @@ package runbook_test
 import (
 	"fmt"
 	"os"
+	"path/filepath"
+	"regexp"
 	"testing"
 
 	"gongji/testnet/cores"
@@ -56,8 +58,7 @@ func TestUpgradeWithoutOpeningBalances(t *testing.T) {
 	f.server = "gateway"
 
 	bj, first := f.beijing, f.beijing.nodes[0]
-	fails := func(command string) string { return "! " + command + " --lang en > said.txt && cat said.txt" }
-	f.retry(first.folder, fails("gateway check"), failure, `FAIL +platforms`, `FAIL +safe`)
+	f.checkBesideRelease()
 	restartAndPay := func() {
 		for _, n := range bj.nodes {
 			f.whileStopped(n, "")
@@ -66,10 +67,43 @@ func TestUpgradeWithoutOpeningBalances(t *testing.T) {
 		}
 	}
 	restartAndPay()
-	f.retry(first.folder, fails("gateway status")+" && grep -q 'upgrade finishes when' said.txt", failure)
+	f.retry(first.folder, expectFailure("gateway status")+" && grep -q 'upgrade finishes when' said.txt", failure)
 
 	f.configure("AS unused", columns, bj.nodes...)
 	restartAndPay()
 	f.awaitEffects(bj)
-	f.retry(first.folder, fails("gateway status")+" && ! grep opening said.txt")
+	f.retry(first.folder, expectFailure("gateway status")+" && ! grep opening said.txt")
+}
+
+func expectFailure(command string) string {
+	return "! " + command + " --lang en > said.txt && cat said.txt"
+}
+
+// wideKey is a section of gateway.yaml. Its public key is the curve's base point.
+const wideKey = `platforms:
+  - key_id: unimported
+    platform: kiosk
+    public: BDLEriwfGYEZX5kERmo5yZSP4wu/8mYL4XFaRYkzTHTHvDc2ovT2d5xZvc7ja2khU9Cph3zGKkdAAt8y5SE58KA=
+    roles: [payments, grants]
+    institutions: [all]
+`
+
+// checkBesideRelease adds further things that are due. The check names all, and follows the rules in force.
+func (f *federation) checkBesideRelease() {
+	f.t.Helper()
+	sh := f.shanghai // Its check has failed in setUp, because of a premium without its year.
+	f.run("", "gateway rules show 310000 | sed 's/^effective_from:.*/effective_from: "+f.findLastingDay()+"/' > year.yaml")
+	f.importAs(sh, sh.nodes[0], "gateway rules apply year.yaml")
+	f.run(sh.nodes[2].folder, "gateway check --lang en", `warn +upgrade`)
+
+	staff := f.page("operators.md", "Add, lock and remove operators")
+	f.do("lin", fill(f.t, staff.command("operators lock"), "NAME", secondOperator))
+	folder := f.beijing.nodes[0].folder
+	others := regexp.MustCompile(`(?m)^(rules_file|platforms):.*\n( .*\n)*`).
+		ReplaceAllString(readFile(f.t, f.path(folder, "gateway.yaml")), "")
+	f.write(filepath.Join(folder, "edited.yaml"), others+wideKey+"rules_file: deleted.yaml\n")
+	f.run(folder, expectFailure("gateway check --config edited.yaml"), `FAIL +opening`, `FAIL +safe`, `(ok|warn) +rules`,
+		`FAIL +staff .*two operators`, `FAIL +platforms .*any institution`, `FAIL +platforms .*configuration.*unimported`)
+	f.byOfficers(fill(f.t, staff.command("operators unlock"), "NAME", secondOperator))
+	f.logIn(f.beijing, secondOperator)
 }

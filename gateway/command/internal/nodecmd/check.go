@@ -46,6 +46,7 @@ type Checker struct {
 	conf      config.Config
 	directory *federation.Directory // nil if there is none that the node would take
 	newest    *federation.Directory // correctly signed, but possibly rejected; may be nil
+	rules     []policy.Rules        // the versions in force and to come, if the state has been read
 }
 
 // NewChecker returns a checker for a configuration. The directory in force may be nil.
@@ -53,7 +54,7 @@ func NewChecker(p *cli.Program, conf config.Config, inForce *federation.Director
 	return &Checker{findingPrinter: findingPrinter{p: p}, conf: conf, directory: inForce}
 }
 
-// Run goes on after a failure, so that one run finds all. It leaves nothing behind, on the disk or at the brokers.
+// Run goes on after a failure, so that one run finds all. It changes no data, on the disk or at the brokers.
 func (k *Check) Run(ctx context.Context, p *cli.Program) error {
 	conf, err := config.Load(k.Config)
 	c := NewChecker(p, conf, nil)
@@ -89,9 +90,8 @@ func (k *Check) Run(ctx context.Context, p *cli.Program) error {
 	machine.CheckKeyStorage()
 	c.Report("officers", c.checkOfficers())
 	c.CheckKafka(ctx)
-	c.Report("rules", c.CheckRules())
-	c.Report("core", c.CheckCore(ctx))
 	c.checkRegion(ctx)
+	c.Report("core", c.CheckCore(ctx))
 	c.CheckBackup(ctx, conf.Backup.Target, conf.Backup.S3File)
 	c.CheckBackup(ctx, conf.Backup.SecondTarget, conf.Backup.SecondS3File)
 	c.Report("clock", c.checkClock())
@@ -308,7 +308,7 @@ func (c *Checker) checkBrokerEnds(attempts []kafkabus.Attempt) {
 	}
 }
 
-// CheckRules checks the region's payment rules.
+// CheckRules checks the region's initial rules.
 func (c *Checker) CheckRules() finding.Finding {
 	const (
 		zh = "请在 rules_file（region.yaml 中为 rules）中指定本区今日有效的规则（docs/rules.md），并用 gateway rules check 检查。"

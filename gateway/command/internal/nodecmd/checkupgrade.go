@@ -13,15 +13,23 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gongji/adapters"
+	"gongji/consensus"
+	"gongji/consensus/raftlog"
+	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/config"
 	"gongji/gateway/core"
+	backups "gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
+	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/ops/overview"
 	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/scratch"
 	"gongji/gateway/version"
 )
 
@@ -42,10 +50,13 @@ func judgeUpgrade(c config.Config) []finding.Finding {
 	return all
 }
 
-// askTimeout limits the wait for the status of a running node.
-const askTimeout = 20 * time.Second
+const (
+	askTimeout   = 20 * time.Second // for the status of a running node
+	snapshotWait = 2 * time.Minute  // as for gateway backup --now
+)
 
-// checkRegion reports what is due in the region's state and in the core system's responses. It only reads.
+// checkRegion reports what is due in the region's state and in the core system's responses. Without a running node, it
+// judges the initial rules.
 func (c *Checker) checkRegion(ctx context.Context) {
 	var findings []admin.Finding
 	nodes, isUpgrade := c.askNodes(ctx), false
@@ -53,28 +64,97 @@ func (c *Checker) checkRegion(ctx context.Context) {
 		findings = append(findings, n.Findings...)
 		isUpgrade = isUpgrade || n.Version != version.String()
 	}
-	// Release 0.6.0 only warns of wide keys, a plain safe and sample rules. These values say when ours fails.
-	due := map[string]bool{
-		"platforms": true, "safe": c.conf.SetupFile != "", "rules": c.conf.Adapter.Kind != config.AdapterEmbedded,
-	}
-	for _, f := range fitness.Merge(findings) {
-		if fails, isDue := due[f.Step]; isDue && isUpgrade {
-			f.Failed = f.Failed || fails
-			c.Report(f.Step, convertFinding(f))
-		}
-	}
-	// A region of this release judges by its rules in force, which may no longer have a share.
 	lacksOpenings := slices.ContainsFunc(findings, func(f admin.Finding) bool { return f.Step == fitness.StepOpening })
-	switch isHTTP := c.conf.Adapter.Kind == config.AdapterREST; {
-	case isHTTP && isUpgrade:
-		c.Report(fitness.StepOpening, finding.Warn("only the upgraded leader can test the opening balances",
-			"年初余额只能由升级后的主节点检验").Fix(
-			"Make sure that the call person returns year and opening. The upgrade does not finish until it does.",
-			"请确认 person 调用返回 year 和 opening。在此之前，升级不会完成。"))
-	case isUpgrade, lacksOpenings, len(nodes) == 0:
-		// CheckCore has reported a core system that cannot be queried.
+	due := c.selectDue(findings, isUpgrade)
+	if isUpgrade || lacksOpenings {
+		in, err := c.readState(ctx)
+		if err != nil {
+			c.Report("upgrade", finding.Fail("the rules and keys in force cannot be read", "无法读取现行的规则和密钥").Show(err).
+				Fix("Repeat this check as the node's user.", "请以节点的用户重新检查。"))
+			return
+		}
+		c.rules = listLastingRules(in.Rules, date.Of(c.p.Now()))
+		due = append(due, overview.JudgeUpgrade(in, c.conf, c.p.Now())...)
+	}
+	for _, f := range fitness.Merge(due) {
+		c.Report(f.Step, convertFinding(f))
+	}
+	if len(nodes) == 0 {
+		c.Report("rules", c.CheckRules())
+	} else if !c.found["rules"] {
+		c.Report("rules", finding.Pass("the rules in force are valid", "现行规则有效"))
+	}
+	if isUpgrade {
+		c.reportUntestable()
+	}
+	if isUpgrade || lacksOpenings || len(nodes) == 0 {
+		// CheckCore reports a core system that cannot be queried.
 		_ = c.WithCore(ctx, func(system adapters.Core) error { return c.CheckOpenings(ctx, system, nil) })
 	}
+}
+
+// selectDue returns the nodes' findings that this check repeats. Release 0.6.0 only warns of them.
+func (c *Checker) selectDue(findings []admin.Finding, isUpgrade bool) []admin.Finding {
+	var due []admin.Finding
+	for _, f := range findings {
+		switch {
+		case f.Step == "rules":
+			f.Failed = f.Failed || c.conf.Adapter.Kind != config.AdapterEmbedded
+		case isUpgrade && f.Step == "safe":
+			f.Failed = f.Failed || c.conf.SetupFile != ""
+		case isUpgrade && f.What.EN == "fewer than two operators are active": // Other findings share its step.
+			f.Failed = true
+			f.Fix.EN = "After the upgrade, imports and changes of the rules always need two operators. " + f.Fix.EN
+			f.Fix.ZH = "升级后，导入和更改规则一律需要两名操作员。" + f.Fix.ZH
+		default:
+			continue
+		}
+		due = append(due, f)
+	}
+	return due
+}
+
+// readState reads a fresh snapshot of this machine's node, because the admin API shows the rules and the keys only
+// after a login.
+func (c *Checker) readState(ctx context.Context) (ledger.InForce, error) {
+	in := ledger.InForce{Self: federation.Region(c.conf.Region), Directory: c.directory}
+	if err := backups.RequestSnapshot(ctx, c.conf.DataDir, snapshotWait); err != nil {
+		return in, err
+	}
+	err := raftlog.Scratch(scratch.Space(c.conf.DataDir).Use).ViewNewest(c.conf.DataDir, func(s consensus.Snapshot) error {
+		v := ledger.View{View: access.View{State: s.State}}
+		versions, noRules := ledger.ReadRuleVersions(s.State, ledger.MetaRules)
+		var noBook, noKeys, noFormat error
+		in.Rules, noBook = policy.NewRuleBook(versions...)
+		in.Platforms, noKeys = v.Platforms()
+		in.Format, noFormat = v.Format()
+		return cmp.Or(noRules, noBook, noKeys, noFormat)
+	})
+	return in, err
+}
+
+// listLastingRules returns the version in force, and those to come.
+func listLastingRules(book policy.RuleBook, today date.Date) []policy.Rules {
+	current, err := book.At(today)
+	return slices.DeleteFunc(book.Versions(), func(r policy.Rules) bool {
+		return err == nil && r.EffectiveFrom < current.EffectiveFrom
+	})
+}
+
+// reportUntestable names the steps of the upgrade that leave no trace on a node.
+func (c *Checker) reportUntestable() {
+	if c.conf.Adapter.Kind == config.AdapterREST {
+		c.Report(fitness.StepOpening, finding.Warn("only an upgraded node can test the opening balances",
+			"年初余额只能由升级后的节点检验").Fix(
+			"Make sure that the call person returns year, opening and account. The upgrade waits for the first two.",
+			"请确认 person 调用返回 year、opening 和 account。缺少前两项时，升级不会完成。"))
+	}
+	c.Report("upgrade", finding.Warn("some steps of the upgrade cannot be checked here", "部分升级步骤无法在此检查").Fix(
+		"Give each backup target space for one more snapshot and all archives. Adapt the scripts for backups, imports, "+
+			"rules and keys. Export an audit log of exactly 64 MiB again. Send the platforms their steps. "+
+			"See docs/operations/upgrade.md.",
+		"请为每个备份位置留出再存一份快照和全部归档的空间，调整备份、导入、规则和密钥的脚本，重新导出恰为 64 MiB 的审计日志，"+
+			"并将平台须做的步骤告知各平台。见 docs/operations/upgrade.md。"))
 }
 
 // askNodes returns the status of the region's nodes, if the node of this machine is running.
@@ -123,15 +203,27 @@ func (c *Checker) ReadRules() (policy.Rules, error) {
 	return rulebook.ReadEarlierFile(c.conf.RulesFile)
 }
 
-// CheckOpenings reports a core system that lacks the opening balances which the initial rules need. a may be nil.
+// CheckOpenings reports a core system that lacks the opening balances which the rules need. These are the initial rules
+// unless the state has been read. a may be nil.
 func (c *Checker) CheckOpenings(ctx context.Context, system adapters.Core, a *adapters.Account) error {
-	rules, unread := c.ReadRules()
+	versions := c.rules
+	if versions == nil {
+		initial, err := c.ReadRules()
+		if err != nil {
+			return err
+		}
+		versions = []policy.Rules{initial}
+	}
 	fields, err := fitness.ListFields(ctx, system)
-	if err = cmp.Or(unread, err); err != nil {
+	if err != nil {
 		return err
 	}
-	if f := (fitness.Openings{Fields: fields, Account: a}).Judge(&rules, date.Of(c.p.Now())); f.Verdict != finding.Good {
-		c.Report(fitness.StepOpening, f)
+	for i := range versions {
+		f := fitness.Openings{Fields: fields, Account: a}.Judge(&versions[i], date.Of(c.p.Now()))
+		if f.Verdict != finding.Good {
+			c.Report(fitness.StepOpening, f)
+			break
+		}
 	}
 	return nil
 }
