@@ -6,17 +6,21 @@ package node_test
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/json"
+	"fmt"
 	"io"
 	"io/fs"
 	"maps"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 
@@ -25,6 +29,7 @@ import (
 	"gongji/crypto/keyfile"
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/command"
 	"gongji/gateway/internal/cluster/backup"
 	"gongji/internal/leaktest"
 )
@@ -68,10 +73,20 @@ func TestBackupInAFolderTellsNothing(t *testing.T) {
 	r.checkEncryption(func() map[string][]byte { return readFiles(r.dir) })
 }
 
-// TestBackupInRealS3TellsNothing (R-28, R-48).
+// oldArchive stands for an offloaded archive from before the encryption.
+const oldArchive = "payments of an earlier release"
+
+func nameOldArchive(no int) string {
+	sum := sha256.Sum256([]byte(oldArchive))
+	return fmt.Sprintf("archives/payments/payments-%08d.gpa.%x", no, sum[:8])
+}
+
+// TestBackupInRealS3TellsNothing (R-28, R-48): the bucket begins with a plaintext archive.
 func TestBackupInRealS3TellsNothing(t *testing.T) {
 	t.Parallel()
 	store, address := startSeaweed(t)
+	must(store.PutObject(t.Context(), "backups", "sh/"+nameOldArchive(99), strings.NewReader(oldArchive),
+		int64(len(oldArchive)), minio.PutObjectOptions{}))
 	r := newSearchedRegion(t, func(d *backupDrill) {
 		d.target, d.flags = "s3://backups/sh", []string{"--s3-file", writeS3File(t, address, "synthetic")}
 	})
@@ -81,6 +96,9 @@ func TestBackupInRealS3TellsNothing(t *testing.T) {
 			object := must(store.GetObject(t.Context(), "backups", o.Key, minio.GetObjectOptions{}))
 			files[strings.TrimPrefix(o.Key, "sh/")] = must(io.ReadAll(object))
 			r.must(object.Close())
+		}
+		if files["encrypted/"+nameOldArchive(99)] == nil {
+			t.Error("the old archive is lost")
 		}
 		return files
 	})
@@ -233,6 +251,42 @@ func TestDataKeyIsNotDestroyedWhileABackupNeedsIt(t *testing.T) {
 			t.Errorf("the active key does not open %s", dir)
 		}
 	}
+}
+
+// TestKeepAllLeavesNoPlaintextArchiveUnreported (R-36, R-48): both targets have a plaintext archive. The second has
+// another one that is corrupted, so the leader must not remove it.
+func TestKeepAllLeavesNoPlaintextArchiveUnreported(t *testing.T) {
+	t.Parallel()
+	second := t.TempDir()
+	corrupted := filepath.Join(second, nameOldArchive(98))
+	r := newShippingRegion(t, 1, func(d *backupDrill) {
+		d.useFolder()
+		d.cfg.Backup.SecondTarget, d.cfg.Backup.KeepAll, d.deps.ArchiveEvery = second, true, 20*time.Millisecond
+		for _, dir := range []string{d.dir, second} {
+			file := filepath.Join(dir, nameOldArchive(99))
+			d.must(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(oldArchive), 0o600))
+		}
+		d.must(os.WriteFile(corrupted, []byte(oldArchive[1:]), 0o600))
+	})
+	for _, dir := range []string{r.dir, second} {
+		until(t, "the archive is replaced in "+dir, func() bool {
+			return len(must(filepath.Glob(filepath.Join(dir, nameOldArchive(99))))) == 0
+		})
+		must(os.Stat(filepath.Join(dir, "encrypted", nameOldArchive(99))))
+	}
+	server := httptest.NewServer(r.node.Admin())
+	defer server.Close()
+	awaitStatus := func(pattern string) {
+		until(t, "the status has "+pattern, func() bool {
+			var out bytes.Buffer
+			program := command.Program{Stdout: &out, Stderr: &out}
+			_ = program.Run(t.Context(), []string{"status", "--lang", "en", "--admin", server.URL}) // Other lines may fail.
+			return regexp.MustCompile(pattern).Match(out.Bytes())
+		})
+	}
+	awaitStatus(`warn +backup +backup.second_target has unencrypted files`)
+	r.must(os.Remove(corrupted))
+	awaitStatus(`ok +backup +continuous backup`)
 }
 
 func (d *backupDrill) destroyDataKey(id string) {

@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -370,6 +371,13 @@ func (r *upkeptRegion) rotateOnSchedule() {
 		files := must(filepath.Glob(filepath.Join(r.target, "checkpoints", "*.json")))
 		return len(files) > 0 && must(archive.DecodeCheckpoint(must(os.ReadFile(files[0])))).Number > 0
 	})
+	readable := regexp.MustCompile(`^\{"checkpoint":\{"region":"\d{6}","number":\d+,"digest":"[0-9a-f]{64}",` +
+		`"at":"[^"]+","key_id":"[\w-]+","signature":"[^"]+"\}\}\n$`)
+	for name, text := range readFiles(filepath.Join(r.target, "checkpoints")) {
+		if strings.HasSuffix(name, ".json") && !readable.Match(text) { // It is not encrypted, so it must tell no more.
+			r.t.Errorf("the checkpoint %s is %s", name, text)
+		}
+	}
 	for _, event := range []string{`"keys_sent"`, `"kit_stored"`, `"keys_verified"`, `"backup_verified"`} {
 		if !bytes.Contains(r.f.log.bytes(), []byte(event)) {
 			r.t.Errorf("%s was not audited", event)

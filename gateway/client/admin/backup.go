@@ -19,6 +19,8 @@ type ContinuousBackup struct {
 	Problem string `json:"problem,omitempty"` // why the last attempt failed
 
 	Plaintext *Plaintext `json:"plaintext,omitempty"` // nil if the target has none, and until the encryption begins
+	// PlaintextInSecond says that backup.second_target still has unencrypted files.
+	PlaintextInSecond bool `json:"plaintext_in_second_target,omitempty"`
 }
 
 // Plaintext says that a backup target still has unencrypted backups from before an upgrade.

@@ -264,6 +264,11 @@ func judgeContinuousBackup(v cli.Voice, c *admin.ContinuousBackup) finding.Findi
 		seen += ", " + describePlaintext(v, c.Plaintext)
 	}
 	isCurrent := c.Problem == "" && lag <= threshold.BackupLag
+	if isCurrent && c.PlaintextInSecond {
+		return finding.Warn("backup.second_target has unencrypted files", "backup.second_target 中有未加密的文件").Show(seen).
+			Fix("Let the leader delete files there, and delete manual backups yourself. See docs/operations/backup.md.",
+				"请允许主节点删除其中的文件，手动备份须自行删除，见 docs/operations/backup.md。")
+	}
 	if isCurrent && c.Plaintext != nil && c.Plaintext.Until.IsZero() {
 		return finding.Warn("continuous backup, beside unencrypted backups", "持续备份，另有未加密的备份").Show(seen).
 			Fix("Remove them as docs/operations/backup.md describes.", "请按 docs/operations/backup.md 删除这些备份。")

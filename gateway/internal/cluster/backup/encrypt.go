@@ -54,6 +54,8 @@ type encryptedStore struct {
 	// What the lists have shown. In a bucket with versions, even the removal of an absent file leaves a marker.
 	hasPlain, hasEncrypted atomic.Bool
 
+	showsPlain atomic.Bool // ClearPlaintext has not removed it all
+
 	current atomic.Pointer[keyID] // encrypts new files; nil until its wrapped copies have been read back
 	turn    chan struct{}         // for keepKeys
 	mu      sync.Mutex

@@ -129,6 +129,19 @@ func (t *Target) RemovePlaintext(ctx context.Context, h ledger.History) error {
 	return t.runDetached(ctx, func() error { return t.removePlaintext(ctx, h) })
 }
 
+// ClearPlaintext is RemovePlaintext for backup.second_target. It also tells the status whether any remains there. The
+// leader's backup cannot look itself, because that store must not delay it.
+func (t *Target) ClearPlaintext(ctx context.Context, h ledger.History) error {
+	note := func() error {
+		found, err := t.FindPlaintext(ctx, nil, nil)
+		if err == nil {
+			t.store.showsPlain.Store(found != nil)
+		}
+		return err
+	}
+	return t.runDetached(ctx, func() error { return errors.Join(note(), t.removePlaintext(ctx, h), note()) })
+}
+
 func (t *Target) removePlaintext(ctx context.Context, h ledger.History) error {
 	if !t.store.encrypts() {
 		return nil

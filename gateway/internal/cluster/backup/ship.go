@@ -129,7 +129,7 @@ func (s *Shipper) Status() *admin.ContinuousBackup {
 	}
 	out := &admin.ContinuousBackup{
 		Target: s.Target.address, Index: s.index, LagMS: max(now.Sub(since).Milliseconds(), 0),
-		Plaintext: s.plaintext.Load(),
+		Plaintext: s.plaintext.Load(), PlaintextInSecond: s.Second != nil && s.Second.store.showsPlain.Load(),
 	}
 	if err := cmp.Or(s.troubles[ofLog], s.troubles[ofKeys], s.troubles[ofRestore], s.troubles[ofSnapshots]); err != nil {
 		out.Problem = err.Error()

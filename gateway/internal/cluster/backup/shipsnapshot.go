@@ -249,6 +249,7 @@ func (j *job) storeSnapshot(ctx context.Context, files []consensus.SnapshotFile,
 func (x *session) thinTarget(ctx context.Context, good *Manifest) error {
 	keep, t := x.chooseKeep(), x.Target
 	if keep == nil {
+		_ = t.RemovePlaintext(ctx, good.history) // The store may forbid it, and the status reports what remains.
 		return nil
 	}
 	// The list comes before the proof of leadership, so it has no file that a later leader is uploading.

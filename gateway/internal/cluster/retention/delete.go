@@ -141,13 +141,17 @@ func (k *Keeper) signOrder(ctx context.Context, d *ledger.Deletion) error {
 	return err
 }
 
-// watchStores checks the stores when the order changes, and at long intervals: a backup that was in progress can bring
-// an expired file back, and old backups disappear over time.
+// watchStores checks the stores when the order or the format changes, and at long intervals: a backup that was in
+// progress can bring an expired file back, and old backups disappear over time.
 func (k *Keeper) watchStores(ctx context.Context) error {
-	var checked [2]time.Time
+	type stage struct {
+		signed, finished time.Time
+		encrypts         bool
+	}
+	var checked stage
 	wait := 0
 	return k.repeatStep(ctx, func(ctx context.Context, d *ledger.Deletion) error {
-		progress := [2]time.Time{d.Signed, d.Finished}
+		progress := stage{d.Signed, d.Finished, k.Ledger.InForce().Format >= ledger.FormatResults}
 		if wait--; wait > 0 && progress == checked || !k.mayChangeStores() {
 			return nil
 		}
@@ -155,10 +159,10 @@ func (k *Keeper) watchStores(ctx context.Context) error {
 		for _, store := range k.Stores {
 			err = errors.Join(err, k.cleanStore(ctx, store, d))
 		}
-		if len(k.Stores) > 1 && !k.Config.Backup.KeepAll { // The continuous backup does this in the first store.
+		if len(k.Stores) > 1 { // The continuous backup does this in the first store.
 			limited, cancel := context.WithTimeout(ctx, storeWithin)
 			defer cancel()
-			err = errors.Join(err, k.Stores[1].RemovePlaintext(limited, k.Ledger.InForce().History))
+			err = errors.Join(err, k.Stores[1].ClearPlaintext(limited, k.Ledger.InForce().History))
 		}
 		if wait = 0; err == nil {
 			wait, checked = storesLooks, progress
