@@ -35,8 +35,9 @@ type devices struct {
 	captured   atomic.Int64
 }
 
-// TestDeviceProcedures (R-28, R-37, R-40) moves a region's keys into its devices while both regions pay. A device then
-// hangs, a node is replaced, and the region is lost and restored. The core systems' balances judge the payments.
+// TestDeviceProcedures (R-28, R-37, R-40, R-48) moves a region's keys into its devices while both regions pay. A device
+// then hangs, a node is replaced, and the region is lost and restored from a backup that only a key in the device
+// opens. The core systems' balances judge the payments.
 func TestDeviceProcedures(t *testing.T) { runDeviceProcedures(t, false) }
 
 // TestDeviceProceduresWithOptions repeats that with "decrypt: index" and keys.verify_in_module.
@@ -66,6 +67,7 @@ func runDeviceProcedures(t *testing.T, hasOptions bool, features ...string) {
 	}
 	stopPaying()
 	d.replaceWithDevice()
+	d.checkBackups()
 	t.Logf("%s: restore", time.Now().Format(time.TimeOnly))
 	lost := slices.Clone(d.bj.nodes)
 	var flags string
@@ -298,13 +300,13 @@ func (d *devices) renewInDevice() {
 	d.runOn(d.bj.nodes[0], d.section("Commands that use the module").blocks(1)[0])
 }
 
-// rotateInDevice ends the changeover, and destroys the old token key.
+// rotateInDevice ends the changeover, and destroys the old data and token keys.
 func (d *devices) rotateInDevice() {
 	page := readSection(d.t, "operations/keys.md", "Replace keys at rest")
-	var old string
+	old := map[string]string{}
 	for _, use := range []string{"data", "evidence", "token"} {
 		d.mustAs(d.bj, "lin", fill(d.t, page.command("rotation start"), "token", use))
-		old = find(d.t, use+`-[\w-]+`,
+		old[use] = find(d.t, use+`-[\w-]+`,
 			d.awaitAsOfficer(page.command("gateway keys rotation show")+" | grep 'may be destroyed: "+use+"'"))
 	}
 	inside := 2
@@ -313,18 +315,33 @@ func (d *devices) rotateInDevice() {
 	}
 	for _, n := range d.bj.nodes {
 		checked := d.runOn(n, strings.Replace(d.section(changeoverHeading).blocks(3)[2], "\n", " >/dev/null\n", 1))
-		find(d.t, old, checked)
+		find(d.t, old["token"], checked)
 		listed := n.run("gateway keys list --keys sdf/keys --kek-file sdf/kek")
 		if strings.Count(listed, "current device") != inside || strings.Count(listed, " protected ") != 10-inside {
 			d.t.Errorf("%s has:\n%s", n.name, listed)
 		}
 	}
 	find(d.t, "keys.md#destroy-a-key", d.section("Destroy a key in the device").text)
+	d.destroyKey(old["data"])
+	d.destroyKey(old["token"])
+}
+
+func (d *devices) destroyKey(old string) {
 	order := fill(d.t, readSection(d.t, "operations/keys.md", "Destroy a key").command("cluster destroy "),
 		"data-202601-0f1e2d3c4b5a6978", old)
 	d.byTwo(d.bj, "lin", "chen", "echo "+old+" | script -qec '"+order+" ' /dev/null")
 	for _, n := range d.bj.nodes {
 		n.retry("test ! -e sdf/keys/" + old + ".key")
+	}
+}
+
+// checkBackups takes a manual backup, and verifies both kinds with another node's device.
+func (d *devices) checkBackups() {
+	manual := d.path("manual")
+	d.bj.nodes[0].retry(fill(d.t, backUpManually(d.t), "/backup/110000", manual))
+	for _, target := range []string{d.path("backup", d.bj.code), manual} {
+		d.bj.nodes[1].retry("gateway backup verify --from " + target)
+		wantEncrypted(d.t, target, d.bj.payer, d.bj.child, d.sh.child)
 	}
 }
 

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// TestKeyProcedures runs the procedures for keys and certificates.
+// TestKeyProcedures runs the procedures for keys and certificates, and restores a region whose keys
+// are in modules.
 func TestKeyProcedures(t *testing.T) {
 	newTrial(t).runProcedures([]procedure{
 		{"keys at rest", (*federation).replaceKeysAtRest},
@@ -17,6 +18,7 @@ func TestKeyProcedures(t *testing.T) {
 		{"stolen key", (*federation).revokeSigningKey},
 		{"external CA", (*federation).useExternalCA},
 		{"key module", (*federation).runKeyModule},
+		{"restore with the module", (*federation).restoreWithModule},
 	})
 }
 
@@ -119,4 +121,21 @@ func (f *federation) runKeyModule() {
 		f.whileStopped(n, "gateway check")
 	}
 	f.run("", "mv backup/110000/kits old-kits")
+}
+
+// restoreWithModule needs runKeyModule. The target has no kit, and the first data key is destroyed.
+func (f *federation) restoreWithModule() {
+	bj := f.beijing
+	f.awaitCenter()
+	paid := f.pay(bj, f.bill(bj, bj.child, "8.00", "auto"), "captured")
+	f.awaitBackup()
+	f.run(bj.nodes[0].folder, fill(f.t, backUpManually(f.t), "/backup/110000", f.path("manual")))
+	f.run(bj.nodes[1].folder, "gateway backup verify --from "+f.path("manual"), "verified")
+	for _, target := range []string{"backup/110000", "manual"} {
+		wantEncrypted(f.t, f.path(target), bj.payer, bj.child)
+	}
+	f.loseAndRestore("")
+	f.beginRecovery()
+	f.finishRecovery()
+	f.refund(bj, paid)
 }

@@ -10,8 +10,9 @@ import (
 	"testing"
 )
 
-// TestUpgradeProcedures upgrades the regions of the newest release one node at a time, and follows the
-// steps for a node that holds an upgrade back and for a lost member.
+// TestUpgradeProcedures upgrades the regions of the newest release one node at a time, and kills a
+// leader during its first encrypted snapshot. It also follows the steps for a node that holds an upgrade back and for a
+// lost member.
 func TestUpgradeProcedures(t *testing.T) { //nolint:tparallel // newFederation makes the subtests parallel
 	t.Parallel()
 	t.Run("from the release", upgradeFromRelease)
@@ -73,19 +74,25 @@ func (f *federation) addInsuredYears() {
 	}
 }
 
-// upgradeNodes pays between the regions after each node.
+// upgradeNodes pays between the regions after each node. Beijing's last node makes the encryption begin.
 func (f *federation) upgradeNodes() {
 	f.page("upgrade.md", "Upgrade and roll back").blocks(0)
+	f.backUpWithRelease()
 	for _, r := range f.regions {
 		for _, n := range r.nodes {
 			f.stopNodes(n)
-			f.startNodes(n)
+			if n == f.beijing.nodes[2] {
+				f.interruptEncryption(n)
+			} else {
+				f.startNodes(n)
+			}
 			f.awaitReady(r)
 			f.awaitLinks(r)
 			f.pay(f.shanghai, f.bill(f.shanghai, f.beijing.child, "1.00", "auto"), "captured")
 		}
 		f.awaitEffects(r)
 	}
+	f.restoreEveryBackup()
 }
 
 // finishHeldUpgrades: one node of each region restarts with upgrade.hold. Shanghai removes the setting. Beijing loses
