@@ -25,7 +25,7 @@ func TestMistakenClaimCanBeUndone(t *testing.T) {
 	f.write("rules.yaml", rules)
 	f.write("region.yaml", region)
 	f.must("office invite 310000 --name 上海市 --out @second" + asAuthority + f.brokers)
-	forShanghai := strings.NewReplacer("110000", "310000", "invitation: invite", "invitation: second",
+	forShanghai := strings.NewReplacer("110000", "310000", "010-", "021-", "invitation: invite", "invitation: second",
 		"safe: safe", "safe: second-safe", "target: backup", "target: "+t.TempDir(), "rules.yaml", "second-rules.yaml")
 	f.write("second-rules.yaml", forShanghai.Replace(rules))
 	f.write("second.yaml", forShanghai.Replace(region))
