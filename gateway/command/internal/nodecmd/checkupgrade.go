@@ -102,7 +102,7 @@ func (c *Checker) selectDue(findings []admin.Finding, isUpgrade bool) []admin.Fi
 			f.Failed = f.Failed || c.conf.Adapter.Kind != config.AdapterEmbedded
 		case isUpgrade && f.Step == "safe":
 			f.Failed = f.Failed || c.conf.SetupFile != ""
-		case isUpgrade && f.What.EN == "fewer than two operators are active": // Other findings share its step.
+		case isUpgrade && f.What.EN == overview.TooFewOperators: // Other findings share its step.
 			f.Failed = true
 			f.Fix.EN = "After the upgrade, imports and changes of the rules always need two operators. " + f.Fix.EN
 			f.Fix.ZH = "升级后，导入和更改规则一律需要两名操作员。" + f.Fix.ZH

@@ -113,7 +113,7 @@ func (s *Server) judgeStaff() []admin.Finding {
 		}
 	}
 	need(operator.RoleSecurity, 2, "fewer than two security officers are active", "在任的安全管理员不足两人")
-	need(operator.RoleOperator, 2, "fewer than two operators are active", "在任的操作员不足两人")
+	need(operator.RoleOperator, 2, overview.TooFewOperators, "在任的操作员不足两人")
 	need(operator.RoleAuditor, 1, "no auditor is active", "没有在任的审计员")
 	return out
 }

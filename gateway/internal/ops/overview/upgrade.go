@@ -16,6 +16,9 @@ import (
 	"gongji/internal/bilingual"
 )
 
+// TooFewOperators is the text by which gateway check recognizes that finding, also from a node of the previous release.
+const TooFewOperators = "fewer than two operators are active"
+
 // JudgeUpgrade returns the failures that a node of this release would report with this state and configuration.
 func JudgeUpgrade(in ledger.InForce, c config.Config, now time.Time) []admin.Finding {
 	out := JudgePremiumYears(in.Rules, now)
