@@ -108,7 +108,9 @@ func TestVerifyInModule(t *testing.T) {
 	t.Parallel()
 	f := newTestbed(t, beijing)
 	p, platform := f.newNodes(beijing, 1)[0], newCaller(t, "k-first")
-	p.cfg.Platforms = []config.Platform{{KeyID: platform.id, Platform: "h", Public: platform.public(), Role: "platform"}}
+	p.cfg.Platforms = []config.Platform{
+		{KeyID: platform.id, Platform: "h", Public: platform.public(), Roles: []string{"read"}},
+	}
 	device := p.verifyInDevice()
 	officer := f.startWithStaff([]*testNode{p})["officer.one"]
 	device.rejects.Store(true)
