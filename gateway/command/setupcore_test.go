@@ -68,10 +68,12 @@ func TestCreateChecksTheCoreSystem(t *testing.T) {
 		{"core_owner: owner.connection\n", "", "(?s)permission denied.*the key core_owner is missing"},
 		{"AS account,", "AS account，", `account: the query has the character ，\(U\+FF0C\)`},
 		{coreSample, "", "set core_sample"},
-		{"year_balc * 100", "year_balc", "another amount than opening: read the opening balance of this year"},
+		{"year_balc * 100", "year_balc", "another amount than opening: read the opening balance of 2"},
 		{`, opening: "1000.00"`, "", "set opening"},
 		{"balc * 100", "balc", "another amount than balance"},
 		{`"6000.00"`, `""`, "set balance"},
+		{"AS account,", "AS account, 50 AS credited,", "set credited"},
+		{"AS account,", "AS account, 0 AS held,", "set held"},
 		{"110105198506140019", "310101198207160038", `core\.connection does not know the person`},
 		{opening, "AS other", "FAIL +opening"},
 		{"balc_year AS year", "balc_year AS other", "FAIL +opening"},
@@ -86,7 +88,15 @@ func TestCreateChecksTheCoreSystem(t *testing.T) {
 	f.must(create) // The figure is provisional, so it is not compared.
 	writeAll(`, opening: "1000.00"`, "")
 	f.write("rules.yaml", withoutShare)
+	f.mustRefuse(create, "set opening") // Later rules may use it.
+	f.write("core.yaml", strings.Replace(queries, opening, "AS other", 1))
 	f.must(create)
+	writeAll(`opening: "1000.00"`, `opening: "1000.00", held: "5.00"`)
+	f.write("core.yaml", strings.Replace(queries, "AS account,", "AS account, 500 AS held,", 1))
+	f.must(create)
+	writeAll("\nsources:", "\ncarried_over_only: true\nsources:\n  carried_over_only: invented\n")
+	f.write("core.yaml", strings.Replace(queries, "AS account,", "AS account, 0 AS credited,", 1))
+	f.mustRefuse(create, "set credited")
 	writeAll(opening, opening)
 	f.must(create)
 

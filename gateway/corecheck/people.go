@@ -44,13 +44,13 @@ func maskPerson(p adapters.Person) string {
 
 // People are the persons of a run, all of them made up for the core's test environment.
 type People struct {
+	Amounts `yaml:",inline"` // of Account
+
 	Account     Person  `yaml:"account"`      // in the employee scheme, in normal status, with 20.00 free at least
 	Unknown     Person  `yaml:"unknown"`      // whom the core does not know
 	Suspended   *Person `yaml:"suspended"`    // in the employee scheme, not in normal status
 	Resident    *Person `yaml:"resident"`     // in the resident scheme
 	PremiumYear int     `yaml:"premium_year"` // the first of twelve years whose premiums of Resident mean nothing
-	// Balance is what Account must have in yuan, such as 50.00. It is required.
-	Balance string `yaml:"balance"`
 	// PremiumDue is what Resident owes for PremiumYear in yuan. It is empty if the core system states no amounts.
 	PremiumDue string `yaml:"premium_due"`
 }

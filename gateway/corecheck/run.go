@@ -14,7 +14,6 @@ import (
 
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
-	"gongji/gateway/internal/domain/money"
 	"gongji/internal/bilingual"
 )
 
@@ -157,7 +156,7 @@ func (o Options) checkPeople(ctx context.Context, core adapters.Core) error {
 		}
 	}
 	look(&o.People.Account, func(a adapters.Account) bool {
-		if err := CompareBalance(a, o.People.Balance); err != nil {
+		if err := o.People.Compare(a); err != nil {
 			wrong = append(wrong, fmt.Errorf("%s: %w", o.People.Account, err))
 		}
 		return a.Scheme == adapters.SchemeEmployee && a.Status == adapters.StatusNormal &&
@@ -176,34 +175,6 @@ func (o Options) checkPeople(ctx context.Context, core adapters.Core) error {
 	}
 	if len(wrong) > 0 {
 		return fmt.Errorf("%w: %w", ErrTestAccount, errors.Join(wrong...))
-	}
-	return nil
-}
-
-// CompareBalance compares an account with the balance that a person has typed in yuan. No other check can find a core
-// system that uses yuan for fen in all of its calls, and such a system moves a hundred times the money. The error has
-// no amount, so that nobody copies the wrong one.
-func CompareBalance(a adapters.Account, typed string) error {
-	return compareAmount("balance", bilingual.Text{EN: "current balance", ZH: "当前余额"}, a.Balance, typed)
-}
-
-// CompareOpening is CompareBalance for the opening balance, from which the annual quota is calculated.
-func CompareOpening(a adapters.Account, typed string) error {
-	return compareAmount("opening", bilingual.Text{EN: "opening balance of this year", ZH: "本年度年初余额"}, a.Opening, typed)
-}
-
-// compareAmount rejects zero, which is the same in every unit.
-func compareAmount(key string, name bilingual.Text, fen int64, typed string) error {
-	want, err := money.Parse(typed)
-	if err != nil || want == 0 {
-		return bilingual.Errorf("set %s to the account's %s from the agency's own screen, in yuan with two decimals, "+
-			"such as 50.00. If it is zero, choose another account",
-			"请将 %s 设为经办系统界面显示的该账户%s，以元为单位，带两位小数，如 50.00。如果为零，请另选账户", key, name)
-	}
-	if fen != want.Fen() {
-		return bilingual.Errorf("the core system returns another amount than %s: read the %s again on the "+
-			"agency's own screen, and check that all queries or calls convert between yuan and fen",
-			"核心系统返回的金额与 %s 不符：请在经办系统界面上重新查看%s，并检查所有查询或调用是否正确换算了元和分", key, name)
 	}
 	return nil
 }

@@ -5,14 +5,14 @@ package setupcmd
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"gongji/adapters"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/nodecmd"
 	"gongji/gateway/config"
-	"gongji/gateway/corecheck"
+	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/cluster/generation"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/person"
 	"gongji/internal/bilingual"
 )
@@ -40,13 +40,10 @@ func (r *newRegion) checkAccounts(ctx context.Context, c *nodecmd.Checker, syste
 	if err != nil {
 		return err
 	}
-	if err = corecheck.CompareBalance(a, sample.Balance); err != nil {
-		return cli.RefusedErrorf("%s: %w", "core_sample", err)
-	}
 	if err = c.CheckOpenings(ctx, system, &a); err != nil || c.HasFailed() {
 		return err
 	}
-	if err = r.compareOpening(c, a); err != nil {
+	if err = r.compareSample(ctx, c, system, a); err != nil {
 		return cli.RefusedErrorf("%s: %w", "core_sample", err)
 	}
 	return r.claimCore(ctx, system)
@@ -84,17 +81,26 @@ func describeUndo(a config.Adapter) bilingual.Text {
 		"执行：DELETE FROM %s.act WHERE kind = 'release' AND ref = '%s'", schema, generation.ClaimRef)
 }
 
-// compareOpening skips a provisional figure, because that is the gateway's own estimate.
-func (r *newRegion) compareOpening(c *nodecmd.Checker, a adapters.Account) error {
-	rules, err := c.ReadRules()
-	if err != nil {
+// compareSample requires an account that has every amount which limits payments in this region.
+func (r *newRegion) compareSample(
+	ctx context.Context, c *nodecmd.Checker, system adapters.Core, a adapters.Account,
+) error {
+	rules, unread := c.ReadRules()
+	fields, err := fitness.ListFields(ctx, system)
+	if err = errors.Join(unread, err); err != nil {
 		return err
 	}
-	isWanted := rules.UsesOpening() || r.CoreSample.Opening != ""
-	if !isWanted || a.InYear(rules.BenefitYear(date.Of(r.p.Now()))).Provisional {
-		return nil
+	var required []string
+	if rules.UsesOpening() && !a.Provisional {
+		required = append(required, "opening")
 	}
-	return corecheck.CompareOpening(a, r.CoreSample.Opening)
+	if rules.CarriedOver {
+		required = append(required, "credited")
+	}
+	if slices.Contains(fields, "held") {
+		required = append(required, "held")
+	}
+	return r.CoreSample.Compare(a, required...)
 }
 
 func (r *newRegion) explainMissingTables() error {

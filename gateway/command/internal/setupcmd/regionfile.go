@@ -26,6 +26,7 @@ import (
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/mail"
 	"gongji/gateway/config"
+	"gongji/gateway/corecheck"
 	backups "gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/cluster/kit"
 	"gongji/gateway/internal/cluster/setup"
@@ -66,10 +67,10 @@ type regionFile struct {
 	Platforms []platformEntry `yaml:"platforms"`
 
 	CoreSample struct {
+		corecheck.Amounts `yaml:",inline"`
+
 		IDNumber string `yaml:"id_number"`
 		Name     string `yaml:"name"`
-		Balance  string `yaml:"balance"`
-		Opening  string `yaml:"opening"`
 	} `yaml:"core_sample"`
 
 	path string // of the file itself
