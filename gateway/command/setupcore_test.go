@@ -102,6 +102,7 @@ func TestCreateChecksTheCoreSystem(t *testing.T) {
 
 	f.must("office invite 310000 --name 上海市 --out @second" + asAuthority + f.brokers)
 	writeAll("110000", "310000")
+	f.copyChanged("rules.yaml", "rules.yaml", "010-12393", "021-12393")
 	f.copyChanged("region.yaml", "region.yaml", "invitation: invite", "invitation: second")
 	f.copyChanged("region.yaml", "region.yaml", "safe: safe", "safe: second-safe")
 	f.copyChanged("region.yaml", "region.yaml", "target: backup", "target: "+t.TempDir())
