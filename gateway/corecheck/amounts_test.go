@@ -10,7 +10,7 @@ import (
 	"gongji/gateway/corecheck"
 )
 
-// TestEveryAmountIsCompared: the account has 60.00 yuan, of which 10.00 are from last year and 5.00 are reserved.
+// TestEveryAmountIsCompared: of 60.00 yuan, 10.00 are from last year, and 5.00 are reserved.
 func TestEveryAmountIsCompared(t *testing.T) {
 	t.Parallel()
 	right := adapters.Account{Balance: 60_00, Year: 2001, Opening: 10_00, Credited: 50_00, Held: 5_00}
@@ -46,7 +46,8 @@ func TestCheckComparesTheOpening(t *testing.T) {
 	t.Parallel()
 	who := readTestPeople(t)
 	core := newSimCore(who, 0)
-	core.AddPerson(personOf(who.Account), adapters.Account{Scheme: 310, Status: 1, Balance: 50_00, Year: 2001, Opening: 50})
+	core.AddPerson(personOf(who.Account),
+		adapters.Account{Scheme: 310, Status: 1, Balance: 50_00, Year: 2001, Opening: 50})
 	_, err := corecheck.Run(t.Context(), core, newOptions(who))
 	if !errors.Is(err, corecheck.ErrTestAccount) || !strings.Contains(err.Error(), "set opening") {
 		t.Error(err)
