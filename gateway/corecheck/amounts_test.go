@@ -1,10 +1,12 @@
 package corecheck_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"gongji/adapters"
 	"gongji/gateway/corecheck"
@@ -41,15 +43,23 @@ func TestEveryAmountIsCompared(t *testing.T) {
 	}
 }
 
+// yuanOpeningCore returns only the opening balance in yuan.
+type yuanOpeningCore struct{ adapters.Core }
+
+func (c yuanOpeningCore) Person(ctx context.Context, p adapters.Person) (adapters.Account, error) {
+	a, err := c.Core.Person(ctx, p)
+	a.Opening, a.Credited = a.Balance/100, 0
+	return a, err
+}
+
 // TestCheckComparesTheOpening: the balance is in fen, and the opening balance in yuan.
 func TestCheckComparesTheOpening(t *testing.T) {
 	t.Parallel()
 	who := readTestPeople(t)
-	core := newSimCore(who, 0)
-	core.AddPerson(personOf(who.Account),
-		adapters.Account{Scheme: 310, Status: 1, Balance: 50_00, Year: 2001, Opening: 50})
-	_, err := corecheck.Run(t.Context(), core, newOptions(who))
-	if !errors.Is(err, corecheck.ErrTestAccount) || !strings.Contains(err.Error(), "set opening") {
-		t.Error(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		_, err := corecheck.Run(t.Context(), yuanOpeningCore{newSimCore(who, 0)}, newOptions(who))
+		if !errors.Is(err, corecheck.ErrTestAccount) || !strings.Contains(err.Error(), "set opening") {
+			t.Error(err)
+		}
+	})
 }
