@@ -187,12 +187,8 @@ func (c *FileChoice) readAndAsk(ctx context.Context, p *cli.Program, read FileRe
 			if err != nil {
 				return r, err
 			}
-			c.decided.Apply(answer.Decisions...)
+			c.applyAnswer(answer, t.subject[0].Column, t.column)
 			answered[t] = true
-			if column := t.subject[0].Column; c.decided.Columns[column] != t.column {
-				// "These rows are valid" does not say what a value means in the column's new role.
-				maps.DeleteFunc(c.decided.Values[column], func(_, decision string) bool { return decision == mapping.Read })
-			}
 		}
 		if len(answered) > before {
 			continue
@@ -201,6 +197,15 @@ func (c *FileChoice) readAndAsk(ctx context.Context, p *cli.Program, read FileRe
 			tell(p, bilingual.Format("To keep these answers, add --save-mapping FILE.", "如需保留这些回答，请加 --save-mapping 文件名。"))
 		}
 		return r, nil
+	}
+}
+
+// applyAnswer stores an answer about a column that has had the given role. "These rows are valid" does not say what a
+// value means in another role, so a new role drops those decisions.
+func (c *FileChoice) applyAnswer(answer mapping.Answer, column, role string) {
+	c.decided.Apply(answer.Decisions...)
+	if c.decided.Columns[column] != role {
+		maps.DeleteFunc(c.decided.Values[column], func(_, decision string) bool { return decision == mapping.Read })
 	}
 }
 
