@@ -13,7 +13,9 @@ func TestStoredLoginDoesNotReachAnAddedCluster(t *testing.T) {
 	t.Parallel()
 	r := newTrial(t)
 	r.write("secret", "a password")
-	options := []kfake.Opt{kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser("SCRAM-SHA-512", "admin", "a password")}
+	options := []kfake.Opt{
+		kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser("SCRAM-SHA-512", "admin", "a password"),
+	}
 	old, other := r.startBroker(options...), r.startBroker(options...)
 	var logins atomic.Int64
 	other.ControlKey(kmsg.SASLAuthenticate.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
