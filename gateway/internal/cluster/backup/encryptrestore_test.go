@@ -95,12 +95,15 @@ func TestKeyDestructionInTheEarlierFormatLosesNoArchive(t *testing.T) {
 	})
 }
 
-// TestIntactPlaintextBackupNeedsNoEncryptedFile: every file that 0.6.0 wrote is unchanged.
+// TestIntactPlaintextBackupNeedsNoEncryptedFile: one intact form of each file is enough.
 func TestIntactPlaintextBackupNeedsNoEncryptedFile(t *testing.T) {
 	t.Parallel()
 	for name, damage := range map[string]func(*site){
 		"corrupted copy": func(s *site) {
 			s.flipBit(fmt.Sprintf("%s/encrypted/tables/%x", s.dir, sha256.Sum256([]byte("table"))))
+		},
+		"corrupted original": func(s *site) {
+			s.flipBit(fmt.Sprintf("%s/tables/%x", s.dir, sha256.Sum256([]byte("table"))))
 		},
 		"lost backup key": func(s *site) { must(s.t, os.RemoveAll(s.dir+"/encrypted/keys")) },
 	} {

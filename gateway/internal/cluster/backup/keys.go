@@ -80,10 +80,13 @@ func (s *Shipper) KeepKeys(ctx context.Context) error {
 }
 
 func (t *Target) keepKeys(ctx context.Context, h ledger.History) error {
-	if t == nil || !t.store.encrypts() {
+	if t == nil {
 		return nil
 	}
 	return t.runDetached(ctx, func() error {
+		if needed, err := t.store.needsKeys(ctx); !needed {
+			return err
+		}
 		if err := t.claimHistory(ctx, h); err != nil {
 			return err
 		}
@@ -175,12 +178,22 @@ func (e *encryptedStore) chooseKey(ctx context.Context) (*keyID, error) {
 	return e.current.Load(), err
 }
 
-// keepKeys wraps each backup key under each data key, and reads every such file. It creates a backup key if it can open
-// none, and stores a key again that the target has lost. The caller must have claimed the target.
+// needsKeys reports whether the target has a backup key or must get one. A region that was restored into an earlier
+// format encrypts nothing, but may have archives that are only there encrypted.
+func (e *encryptedStore) needsKeys(ctx context.Context) (bool, error) {
+	if e.encrypts() || len(e.copyOpened()) > 0 {
+		return true, nil
+	}
+	all, err := e.listWrapped(ctx)
+	return len(all) > 0, err
+}
+
+// keepKeys wraps each backup key under each data key, and reads every such file. It creates a backup key if new files
+// need one, and stores a key again that the target has lost. The caller must have claimed the target.
 func (e *encryptedStore) keepKeys(ctx context.Context) error {
-	switch {
-	case !e.encrypts():
-		return nil
+	switch needed, err := e.needsKeys(ctx); {
+	case !needed:
+		return err
 	case e.WithRing == nil:
 		return ErrLocked
 	}
@@ -191,9 +204,10 @@ func (e *encryptedStore) keepKeys(ctx context.Context) error {
 		return ctx.Err()
 	}
 	return e.WithRing(func(ring crypto.KeyKeeper) error {
+		encrypts := e.encrypts() // The format may rise meanwhile.
 		dataKeys, err := e.listDataKeys(ring)
 		if err == nil {
-			err = e.openKeys(ctx, ring)
+			err = e.openKeys(ctx, ring, encrypts)
 		}
 		if err != nil {
 			return err
@@ -207,7 +221,9 @@ func (e *encryptedStore) keepKeys(ctx context.Context) error {
 				newest = id
 			}
 		}
-		e.current.Store(&newest)
+		if encrypts {
+			e.current.Store(&newest)
+		}
 		return nil
 	})
 }
@@ -224,14 +240,16 @@ func (e *encryptedStore) listDataKeys(ring crypto.KeyKeeper) ([]string, error) {
 	return ids, nil
 }
 
-// openKeys opens the target's backup keys as far as the ring can, or else creates one.
-func (e *encryptedStore) openKeys(ctx context.Context, ring crypto.KeyRing) error {
+// openKeys opens the target's backup keys as far as the ring can. A key that it creates is the newest, whatever the
+// clocks have said.
+func (e *encryptedStore) openKeys(ctx context.Context, ring crypto.KeyRing, mayCreate bool) error {
 	all, err := e.listWrapped(ctx)
 	if err != nil {
 		return err
 	}
-	known := e.copyOpened()
+	known, at := e.copyOpened(), uint64(e.now().UnixMicro()) //nolint:gosec // it only orders keys
 	for id, files := range all {
+		at = max(at, binary.BigEndian.Uint64(id[:])+1)
 		if known[id] != nil {
 			continue
 		}
@@ -240,12 +258,12 @@ func (e *encryptedStore) openKeys(ctx context.Context, ring crypto.KeyRing) erro
 		}
 	}
 	needsKey, err := e.needsNewKey(ctx, all)
-	if needsKey && err == nil {
+	if mayCreate && needsKey && err == nil {
 		var id keyID
 		secret := make([]byte, secretSize)
 		_, _ = rand.Read(secret) // It never fails.
 		_, _ = rand.Read(id[:])
-		binary.BigEndian.PutUint64(id[:], uint64(e.now().UnixMicro())) //nolint:gosec // it only orders keys
+		binary.BigEndian.PutUint64(id[:], at)
 		e.remember(id, secret)
 	}
 	return err

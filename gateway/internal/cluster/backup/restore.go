@@ -287,10 +287,18 @@ func (t *Target) checkFiles(ctx context.Context, m *Manifest, all []File) error 
 	return nil
 }
 
-// fetchFile writes a file of a backup to out, and compares its checksum.
+// fetchFile writes a file of a backup to out, and compares its checksum. A plaintext backup uses an encrypted copy
+// only if its own file is not intact. That takes an extra read, because out cannot take back any bytes.
 func (t *Target) fetchFile(ctx context.Context, m *Manifest, f File, out io.Writer) error {
+	if !m.Encrypted && t.store.hasEncrypted.Load() && t.fetchFrom(ctx, t.raw, m, f, io.Discard) == nil {
+		return t.fetchFrom(ctx, t.raw, m, f, out)
+	}
+	return t.fetchFrom(ctx, t.store, m, f, out)
+}
+
+func (t *Target) fetchFrom(ctx context.Context, from store, m *Manifest, f File, out io.Writer) error {
 	sum := sha256.New()
-	err := t.store.getFile(ctx, m.keyOf(f), io.MultiWriter(sum, out), f.Size+1)
+	err := from.getFile(ctx, m.keyOf(f), io.MultiWriter(sum, out), f.Size+1)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && hex.EncodeToString(sum.Sum(nil)) != f.SHA256 {
 		return t.reportDamaged(m, f)
 	}
