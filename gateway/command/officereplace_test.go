@@ -131,7 +131,7 @@ func TestFolderRemembersKafka(t *testing.T) {
 	}
 }
 
-// TestStoredKafkaSettingsNeverVanish: a list of brokers keeps the other settings, and another cluster gets no
+// TestStoredKafkaSettingsNeverVanish: a list of brokers keeps the other settings, and a new address gets no
 // stored password.
 func TestStoredKafkaSettingsNeverVanish(t *testing.T) {
 	t.Parallel()
@@ -145,7 +145,8 @@ func TestStoredKafkaSettingsNeverVanish(t *testing.T) {
 	want := strings.Replace(string(r.readFile("office/kafka.json")), address, "b.example:1", 1)
 	r.mustRefuse(needs+"b.example:1", "other brokers: add --password-file, or delete")
 	r.mustRefuse(needs+"b.example:1"+login, "add --admin-password-file")
-	r.must(needs+address+",b.example:1", "User:office", "factor 1")
+	r.mustRefuse(needs+address+",b.example:1", "add --password-file")
+	r.must(needs+address+",b.example:1"+login+" --admin-password-file @secret", "User:office", "factor 1")
 	r.must(needs + "b.example:1 --user office")
 	if got := string(r.readFile("office/kafka.json")); got != want {
 		t.Errorf("the folder has %s, want %s", got, want)

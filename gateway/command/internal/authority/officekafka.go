@@ -63,12 +63,12 @@ type officeNeeds struct {
 	kafkacmd.OfficeNeeds
 }
 
-// checkMove keeps the stored passwords from a cluster that has none of the stored brokers.
+// checkMove keeps the stored passwords from a new address, which may belong to another cluster.
 func (c *officeNeeds) checkMove(line *kong.Context, stored map[string]any) error {
 	known, _ := stored["brokers"].([]any)
-	isSame := slices.ContainsFunc(c.Brokers, func(b string) bool { return slices.Contains(known, any(b)) })
+	hasNew := slices.ContainsFunc(c.Brokers, func(b string) bool { return !slices.Contains(known, any(b)) })
 	for _, name := range []string{"password-file", "admin-password-file"} {
-		if !isSame && stored[name] != nil && !cli.IsGiven(line, name) {
+		if hasNew && stored[name] != nil && !cli.IsGiven(line, name) {
 			return cli.RefuseWith("%s has a login for other brokers: add --%s, or delete that file to drop all its settings",
 				"%s 中保存的登录信息属于其他 Broker：请加上 --%s，或删除该文件以放弃其中的全部设置", c.Path(kafkaName), name)
 		}
