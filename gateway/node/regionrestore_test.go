@@ -240,11 +240,12 @@ func TestRestoreSparesAnUnreachableRegion(t *testing.T) {
 		y.approve(n, port, own...)
 		return n
 	}
-	y.awaitStatus(restore("copy", "--before now"), "of-copy", "the old nodes may be running")
+	outdated := "--name " + must(must(backup.Open(y.dir+"/copy", "", backup.Deps{})).List(t.Context()))[0]
+	y.awaitStatus(restore("copy", outdated), "of-copy", "the old nodes may be running")
 
 	port = freeport.Base(t) // A copy that becomes the new target proves nothing about the old nodes either.
 	must(0, os.CopyFS(y.dir+"/moved", os.DirFS(y.dir+"/copy")))
-	y.awaitStatus(restore("moved", "--backup-target @moved"), "of-moved", "the old nodes may be running")
+	y.awaitStatus(restore("moved", outdated+" --backup-target @moved"), "of-moved", "the old nodes may be running")
 	if target := must(config.Load(y.dir + "/of-moved/gateway.yaml")).Backup.Target; target != y.dir+"/moved" {
 		t.Errorf("the restored region backs up to %s", target)
 	}

@@ -28,18 +28,21 @@ func TestOldCopyIsRefusedWithANewTargetToo(t *testing.T) {
 	})
 	old.stop()
 	y.write("new/.keep", "")
-	for i, flags := range []string{"", " --backup-target @new"} {
-		port, dir := freeport.Base(t), fmt.Sprint("r", i)
+	nodes := map[string]typedNode{} // Both wait at the same time for the copy to stay unchanged.
+	for dir, flags := range map[string]string{"same-target": "", "new-target": " --backup-target @new"} {
+		port := freeport.Base(t)
 		own := y.run(fmt.Sprintf("region restore --from @copy --dir @%s --nodes r1=127.0.0.1 --port %d%s",
 			dir, port, flags))
-		n := y.start(dir)
-		y.approve(n, port, own...)
+		nodes[dir] = y.start(dir)
+		y.approve(nodes[dir], port, own...)
+	}
+	for dir, n := range nodes {
 		until(t, "the restore ends or continues", func() bool { return len(n.ended) > 0 || y.has(dir+"/data/observer*") })
 		if len(n.ended) == 0 {
-			t.Fatalf("with %q, the region runs without the entries after %d", flags, copied)
+			t.Fatalf("%s: the region runs without the entries after %d", dir, copied)
 		}
 		if err := <-n.ended; !strings.Contains(fmt.Sprint(err), "backup.target has newer data") {
-			t.Fatalf("with %q, the node ends with %v", flags, err)
+			t.Fatalf("%s: the node ends with %v", dir, err)
 		}
 	}
 }

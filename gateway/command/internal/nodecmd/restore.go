@@ -136,15 +136,16 @@ type Restore struct {
 	Incomplete bool   `help:"Continue without missing or corrupted archives, and stop at a gap in the log."`
 	Practice   bool   `help:"Practice restore: contact no peer or core system, and write no backups."`
 
-	restored     setup.Restore // selects the same backup and entries again
-	hasNewTarget bool          // The officers have approved a new backup target.
-	keys         keyCheck      // fillNode sets its state
+	restored     setup.Restore    // selects the same backup and entries again
+	hasNewTarget bool             // The officers have approved a new backup target.
+	former       []backups.Former // the targets that the new one replaces
+	keys         keyCheck         // fillNode sets its state
 }
 
 // NewRestore returns the restore that a setup has chosen.
 func NewRestore(o *setup.Restore) *Restore {
 	r := &Restore{Before: o.Before, Incomplete: o.Incomplete, Practice: o.Practice, hasNewTarget: o.Target != ""}
-	r.From, r.Name, r.Index, r.Unsigned = &o.From, o.Name, o.Index, o.Unsigned
+	r.From, r.Name, r.Index, r.Unsigned, r.former = &o.From, o.Name, o.Index, o.Unsigned, o.Former
 	return r
 }
 
@@ -175,20 +176,33 @@ func (r *Restore) fillNode(p *cli.Program, c config.Config, dir string, entries 
 	return saved.Stamp, err
 }
 
-// compareWithTarget checks a backup from another place against backup.target. A practice replaces no region.
-func (r *Restore) compareWithTarget(ctx context.Context, p *cli.Program, c config.Config, m *backups.Manifest,
+// compareWithTargets compares a backup with those of the region's targets that it does not come from. A practice
+// replaces no region.
+func (r *Restore) compareWithTargets(ctx context.Context, p *cli.Program, c config.Config, m *backups.Manifest,
 	log *backups.ShippedLog,
 ) error {
-	if r.Practice || c.Backup.Target == "" || r.From == nil || *r.From == c.Backup.Target {
+	if r.Practice || r.From == nil {
 		return nil
 	}
-	configured, err := BackupStore{c.Backup.S3File}.OpenTarget(p, c.Backup.Target)
-	if err != nil {
-		m.WarnNotCompared(err)
-		return nil
+	isNamed := r.Name != "" && r.Before == "" // applyBefore sets the name too
+	for _, t := range append([]backups.Former{{Address: c.Backup.Target, S3File: c.Backup.S3File}}, r.former...) {
+		if t.Address == "" || t.Address == *r.From {
+			continue
+		}
+		other, err := BackupStore{t.S3File}.OpenTarget(p, t.Address)
+		if err != nil {
+			m.WarnNotCompared(err)
+			continue
+		}
+		other.UseKeys(chooseBackupKeys(p, c))
+		err = log.CompareWith(ctx, other, isNamed)
+		if errors.Is(err, backups.ErrNotOfTarget) && t.Address != c.Backup.Target { // The region has lost that place.
+			m.WarnNotCompared(err)
+		} else if err != nil {
+			return err
+		}
 	}
-	configured.UseKeys(chooseBackupKeys(p, c))
-	return log.CompareWith(ctx, configured, r.Name != "" || r.Index != 0)
+	return nil
 }
 
 // ExplainRestore adds advice to the error of a restore, which may be nil.
@@ -197,7 +211,7 @@ func ExplainRestore(err error) error {
 	case errors.Is(err, raftlog.ErrInUse):
 		return cli.Errorf("%w\nStop the node that uses this data_dir / 请先停止使用该 data_dir 的节点", err)
 	case err == nil, errors.Is(err, backups.ErrGap), errors.Is(err, backups.ErrDamaged),
-		errors.Is(err, backups.ErrUntrusted), errors.Is(err, backups.ErrLocked):
+		errors.Is(err, backups.ErrUntrusted), errors.Is(err, backups.ErrLocked), errors.Is(err, backups.ErrOutdated):
 		return err
 	}
 	return cli.Errorf("%w\nA restore needs an empty data_dir and enough disk space / 恢复需要空的 data_dir 和足够的空间", err)
@@ -221,13 +235,16 @@ func (r *Restore) RestoreNode(
 	if mayEndEarlier := !limit.IsZero() && errors.Is(err, backups.ErrGap); err != nil && !mayEndEarlier {
 		return nil, reached, err
 	}
+	if !limit.IsZero() {
+		log.EndsBefore = func(e consensus.Entry) bool { return !raftlog.StampOf(e).Before(limit) }
+	}
 	fill := func(dir string) error {
-		failed := r.compareWithTarget(ctx, p, c, m, log) // only now is the backup's history verified
+		failed := r.compareWithTargets(ctx, p, c, m, log) // only now is the backup's history verified
 		if failed != nil {
 			return failed
 		}
 		//nolint:contextcheck // local files are checked without a context
-		reached, failed = r.fillNode(p, c, dir, entriesBefore(ctx, log, limit))
+		reached, failed = r.fillNode(p, c, dir, log.Entries(ctx))
 		return ExplainRestore(failed)
 	}
 	if err = target.Restore(ctx, m, c, fill, r.Incomplete); err != nil {

@@ -1,15 +1,12 @@
 package nodecmd
 
-// This file selects the backup and the entries for gateway restore --before.
+// This file selects the backup for gateway restore --before.
 
 import (
 	"context"
 	"errors"
-	"iter"
 	"time"
 
-	"gongji/consensus"
-	"gongji/consensus/raftlog"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/config"
 	backups "gongji/gateway/internal/cluster/backup"
@@ -50,22 +47,4 @@ func (r *Restore) applyBefore(ctx context.Context, p *cli.Program, c config.Conf
 		r.Name = m.Name
 	}
 	return limit, err
-}
-
-// entriesBefore is log.Entries, but ends before the first entry whose time reaches a limit that is not zero.
-func entriesBefore(ctx context.Context, log *backups.ShippedLog, limit time.Time) iter.Seq2[consensus.Entry, error] {
-	all := log.Entries(ctx)
-	if all == nil || limit.IsZero() {
-		return all
-	}
-	return func(yield func(consensus.Entry, error) bool) {
-		last := log.Last
-		for e, err := range all {
-			if !raftlog.StampOf(e).Before(limit) || !yield(e, err) {
-				break
-			}
-			last = e.Index
-		}
-		log.Last = last
-	}
 }

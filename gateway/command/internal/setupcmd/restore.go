@@ -312,7 +312,11 @@ func (s *setupRun) restore(
 	if err := raftlog.CheckRestorable(nil, c.DataDir); err != nil {
 		return nil, nodecmd.ExplainRestore(err)
 	}
-	r := nodecmd.NewRestore(o)
+	located, err := s.locateFormer(*o)
+	if err != nil {
+		return nil, err
+	}
+	r := nodecmd.NewRestore(located)
 	r.BackupStore = s.sourceStore()
 	approved, err := json.Marshal(by)
 	if err = errors.Join(err, s.folder.Write(restoringName, []byte(c.DataDir))); err == nil {
@@ -320,23 +324,23 @@ func (s *setupRun) restore(
 		p.Restore = nil // it does not return the restored state
 		_, _, err = r.RestoreNode(ctx, &p, c)
 	}
+	if err == nil && len(located.Former) > 0 { // The node must fence them when the recovery begins.
+		err = backups.NoteFormer(c.DataDir, located.Former)
+	}
 	if err != nil {
 		return nil, err
 	}
-	return r, errors.Join(s.noteFormer(c, o), setup.Folder(c.DataDir).Write(setup.RestoredFile, approved))
+	return r, setup.Folder(c.DataDir).Write(setup.RestoredFile, approved)
 }
 
-// noteFormer tells the node which targets it must fence when the recovery begins.
-func (s *setupRun) noteFormer(c config.Config, o *setup.Restore) error {
+// locateFormer returns a copy in which the S3 settings of the former targets have their paths on this node.
+func (s *setupRun) locateFormer(o setup.Restore) (*setup.Restore, error) {
 	dir, err := filepath.Abs(string(s.folder))
-	if err != nil || len(o.Former) == 0 {
-		return err
-	}
-	all := slices.Clone(o.Former)
-	for i, f := range all {
-		if all[i].S3File = ""; strings.Contains(f.Address, "://") {
-			all[i].S3File = filepath.Join(dir, f.S3File)
+	o.Former = slices.Clone(o.Former)
+	for i, f := range o.Former {
+		if o.Former[i].S3File = ""; strings.Contains(f.Address, "://") {
+			o.Former[i].S3File = filepath.Join(dir, f.S3File)
 		}
 	}
-	return backups.NoteFormer(c.DataDir, all)
+	return &o, err
 }

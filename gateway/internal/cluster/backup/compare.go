@@ -3,8 +3,10 @@ package backup
 // This file compares a backup from another place with the region's own target.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"gongji/internal/bilingual"
@@ -21,43 +23,81 @@ var ErrNotOfTarget = bilingual.Errorf(
 // ErrOutdated means that the configured target reaches further than a backup from elsewhere.
 var ErrOutdated = bilingual.Errorf("backup.target has newer data", "backup.target 的备份更新")
 
-// CompareWith refuses this log if the configured target reaches further. It only warns if an operator has chosen the
-// backup or its end, or if that target cannot be read. Errors: ErrNotOfTarget, ErrOutdated.
-func (l *ShippedLog) CompareWith(ctx context.Context, configured *Target, isChosen bool) error {
+// CompareWith requires this log to reach as far as a target of the region. Only reading the entries shows where they
+// end, so Entries returns ErrOutdated if there are any. A backup that an operator has named only gets a warning, and
+// so does a target that is empty or unreachable. Errors: ErrNotOfTarget, ErrOutdated.
+func (l *ShippedLog) CompareWith(ctx context.Context, configured *Target, isNamed bool) error {
 	ctx, cancel := context.WithTimeout(ctx, compareWithin)
 	defer cancel()
-	m := l.m
 	g, err := configured.Generation(ctx)
-	if m.History != "" && g.History != "" && g.History != m.History {
+	if l.m.History != "" && g.History != "" && g.History != l.m.History {
 		return fmt.Errorf("%s: %w", configured.address, ErrNotOfTarget)
 	}
-	var theirs *ShippedLog
+	var theirs targetEnd
 	if err == nil {
-		theirs, err = callDetached(ctx, configured, func() (*ShippedLog, error) {
-			newest, failed := configured.Find(ctx, "")
-			if failed != nil {
-				return nil, failed
-			}
-			return configured.OpenLog(ctx, newest, 0, true)
+		theirs, err = callDetached(ctx, configured, func() (targetEnd, error) {
+			return configured.findEnd(ctx, g.History)
 		})
 	}
 	if err != nil {
-		m.WarnNotCompared(err)
+		l.m.WarnNotCompared(err)
+	}
+	l.others, l.isNamed = append(l.others, theirs), isNamed
+	if l.Entries(ctx) != nil {
 		return nil
 	}
-	generation, own := theirs.m.Generation, max(l.until, m.Index)
-	if generation < m.Generation || generation == m.Generation && theirs.until <= own {
-		return nil
+	return l.checkEnd()
+}
+
+// targetEnd is the last entry that a target can restore.
+type targetEnd struct {
+	address           string
+	generation, index uint64
+}
+
+// findEnd relies on the names of uploaded files, so a corrupted file or a missing key hides nothing. Only a manual
+// backup must be read. With an error, it still returns what it has found.
+func (t *Target) findEnd(ctx context.Context, history string) (targetEnd, error) {
+	sizes, err := t.listBackupFiles(ctx)
+	var all []*Manifest
+	for _, name := range backupNames(sizes) {
+		if named := parseShippedName(name); named != nil {
+			named.History = history
+			all = append(all, named)
+		} else if manual, unread := t.ReadManifest(ctx, name); unread == nil {
+			all = append(all, manual)
+		} else {
+			err = unread
+		}
 	}
-	newer := bilingual.Format(
-		"it reaches entry %d of generation %d, but this restore reaches only entry %d of generation %d",
-		"可恢复到第 %[2]d 代第 %[1]d 条，本次仅到第 %[4]d 代第 %[3]d 条", theirs.until, generation, own, m.Generation)
-	if isChosen || m.Version == 0 { // A bare snapshot has no name by which to choose it.
+	if len(all) == 0 {
+		return targetEnd{}, cmp.Or(err, fmt.Errorf("%s: %w", t.address, ErrNone))
+	}
+	newest := slices.MaxFunc(all, compareBackups)
+	segments, unlisted := t.listSegments(ctx, newest.Generation, newest.Index+1)
+	reach, _ := findReach(newest.Index, segments)
+	return targetEnd{t.address, newest.Generation, reach}, cmp.Or(err, unlisted)
+}
+
+// checkEnd compares the last entry that was really read with the ends of the region's targets.
+func (l *ShippedLog) checkEnd() error {
+	m, own := l.m, max(l.Last, l.m.Index)
+	for _, t := range l.others {
+		// In the same generation, EndsBefore would end the target's log at the same entry.
+		if t.generation < m.Generation || t.generation == m.Generation && (t.index <= own || l.isCut) {
+			continue
+		}
+		newer := bilingual.Format(
+			"%s reaches entry %d of generation %d, but this restore reaches only entry %d of generation %d",
+			"%[1]s 可恢复到第 %[3]d 代第 %[2]d 条，本次仅到第 %[5]d 代第 %[4]d 条", t.address, t.index, t.generation, own, m.Generation)
+		if isChosen := l.isNamed || own == l.asked; !isChosen && m.Version != 0 { // A bare snapshot cannot be named.
+			return bilingual.Errorf("%w: %s. Restore from there. To give up the newer data instead, add "+
+				"--name %s --index %d, and omit any --before",
+				"%[2]s。请从该位置恢复。如要放弃较新的数据，请加 --name %[3]s --index %[4]d，且不带 --before", ErrOutdated, newer, m.Name, own)
+		}
 		m.warn(fmt.Sprintf("backup.target has newer data: %s / backup.target 的备份更新：%s", newer.EN, newer.ZH))
-		return nil
 	}
-	return bilingual.Errorf("%w: %s. Restore without --from, or add --name %s to give up the newer data",
-		"%[2]s。请不带 --from 恢复，或加 --name %[3]s 以放弃较新的数据", ErrOutdated, newer, m.Name)
+	return nil
 }
 
 // WarnNotCompared adds the warning that the configured target may have a newer backup.

@@ -169,12 +169,20 @@ func (t *Target) readSegment(ctx context.Context, generation uint64, s segment) 
 type ShippedLog struct {
 	// Last is the index of the last entry that Entries has returned, or that of the backup.
 	Last uint64
+	// EndsBefore is optional. The log ends before the first entry for which it holds.
+	EndsBefore func(consensus.Entry) bool
 
 	target     *Target
 	m          *Manifest
 	segments   []segment
 	until      uint64
 	incomplete bool
+
+	// For checkEnd.
+	others  []targetEnd
+	asked   uint64 // the index that OpenLog was given
+	isNamed bool   // An operator has named the backup.
+	isCut   bool   // EndsBefore has ended the log.
 
 	seed  maphash.Seed
 	known map[uint64]uint64 // hashes of the entries that a later segment may have too
@@ -184,7 +192,9 @@ type ShippedLog struct {
 // generation counts. If incomplete is set, the log ends at a gap, with a warning in m. Errors: ErrGap,
 // ErrBeyondEnd, the store's. With ErrGap it also returns the log, whose entries can be read until they reach the gap.
 func (t *Target) OpenLog(ctx context.Context, m *Manifest, index uint64, incomplete bool) (*ShippedLog, error) {
-	l := &ShippedLog{Last: m.Index, target: t, m: m, until: index, incomplete: incomplete, seed: maphash.MakeSeed()}
+	l := &ShippedLog{
+		Last: m.Index, target: t, m: m, until: index, asked: index, incomplete: incomplete, seed: maphash.MakeSeed(),
+	}
 	if m.Version == 0 { // a bare snapshot, whose index is not known yet
 		return l, nil
 	}
@@ -215,18 +225,31 @@ func (l *ShippedLog) reportGap(reach uint64, cause error) error {
 }
 
 // Entries returns the entries, or nil if there are none. They can be read once, after Verify or inside Restore, which
-// find the keys. Their errors: ErrGap, ErrDamaged, ErrUntrusted, the store's.
+// find the keys. Their errors: ErrGap, ErrDamaged, ErrUntrusted, ErrOutdated, the store's.
 func (l *ShippedLog) Entries(ctx context.Context) iter.Seq2[consensus.Entry, error] {
 	if l.until <= l.Last || l.m.Version == 0 {
 		return nil
 	}
 	return func(yield func(consensus.Entry, error) bool) {
-		if err := l.walkSegments(ctx, func(e consensus.Entry) bool { return yield(e, nil) }); err != nil {
+		isWanted := true
+		err := l.walkSegments(ctx, func(e consensus.Entry) bool {
+			if l.isCut = l.EndsBefore != nil && l.EndsBefore(e); l.isCut {
+				return false
+			}
+			l.Last = e.Index
+			isWanted = yield(e, nil)
+			return isWanted
+		})
+		if err == nil && isWanted {
+			err = l.checkEnd()
+		}
+		if err != nil {
 			yield(consensus.Entry{}, err)
 		}
 	}
 }
 
+// walkSegments calls visit for each entry after l.Last, which visit must advance.
 func (l *ShippedLog) walkSegments(ctx context.Context, visit func(consensus.Entry) bool) error {
 	var damage error
 	for _, s := range l.segments {
@@ -248,7 +271,7 @@ func (l *ShippedLog) walkSegments(ctx context.Context, visit func(consensus.Entr
 			if e.Index <= l.Last || e.Index > l.until {
 				continue
 			}
-			if l.Last = e.Index; !visit(e) {
+			if !visit(e) {
 				return nil
 			}
 		}
