@@ -116,6 +116,8 @@ type Account struct {
 	// core system that does not know this amount returns 0. It then cannot serve a region whose rules share only the
 	// carried-over balance.
 	Credited int64
+	// OmitsCredited means that a response had an opening balance, but no field for Credited.
+	OmitsCredited bool
 	// ID is a Core's permanent name for the account, which stays the same after a new identity number. It is empty in a
 	// Book, and if the core system returns none.
 	ID string

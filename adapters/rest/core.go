@@ -63,10 +63,13 @@ func (a accountBody) toAccount() (adapters.Account, error) {
 	}
 	account := adapters.Account{
 		Scheme: int(scheme), Status: int(status), Balance: int64(*a.Balance), Held: int64(*a.Held), Year: a.Year,
-		Provisional: a.Provisional, Credited: int64(a.Credited), ID: a.Account,
+		Provisional: a.Provisional, OmitsCredited: a.Opening != nil && a.Credited == nil, ID: a.Account,
 	}
 	if a.Opening != nil {
 		account.Opening = int64(*a.Opening)
+	}
+	if a.Credited != nil {
+		account.Credited = int64(*a.Credited)
 	}
 	return account, nil
 }

@@ -686,7 +686,7 @@ components:
         year: {type: integer, description: "The benefit year that opening belongs to. If the region's rule year_starts is not 01-01, give the calendar year in which the benefit year starts. / 医保年度。规则 year_starts 不是 01-01 时，填该年度起始日所在的年份。"}
         opening: {$ref: '#/components/schemas/Amount', description: "The balance at the start of that year, or 0.00 for a newer account. Rules with an annual share require it. / 年初余额，年内新开的账户为 0.00。规则设有年度比例时必须返回。"}
         provisional: {type: boolean, default: false, description: The opening balance is not published yet. / 年初余额尚未公布。}
-        credited: {$ref: '#/components/schemas/Amount', description: "The amount credited since the opening balance, excluding refunds. / 年内划入，不含退费。"}
+        credited: {$ref: '#/components/schemas/Amount', description: "The amount credited since the opening balance, excluding refunds. The rule carried_over_only requires it. / 年内划入，不含退费。规则设有 carried_over_only 时必须返回。"}
       dependentRequired: {year: [opening], opening: [year]}
     HoldQuestion:
       type: object

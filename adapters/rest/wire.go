@@ -122,7 +122,7 @@ type accountBody struct {
 	Year        int    `json:"year"`
 	Opening     *yuan  `json:"opening"`
 	Provisional bool   `json:"provisional"`
-	Credited    yuan   `json:"credited"`
+	Credited    *yuan  `json:"credited"`
 }
 
 type holdStatusBody struct {

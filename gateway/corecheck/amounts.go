@@ -20,13 +20,13 @@ type Amounts struct {
 }
 
 // Compare rejects an account whose amounts differ. It needs the balance, the required keys, and every other amount
-// that the core system returns, unless opening and credited add up to the balance. A provisional opening balance is
+// that the core system returns, except an opening balance that is still the balance. A provisional one is
 // an estimate, and is not compared. The error has no amount, so that nobody copies the wrong one.
 func (t Amounts) Compare(a adapters.Account, required ...string) error {
 	if a.Year == 0 || a.Provisional {
 		a.Opening, t.Opening = 0, ""
 	}
-	addsUp := a.Opening+a.Credited == a.Balance
+	isUnchanged := a.Opening == a.Balance && a.Credited == 0
 	for _, f := range []struct {
 		key, typed string
 		fen        int64
@@ -35,11 +35,11 @@ func (t Amounts) Compare(a adapters.Account, required ...string) error {
 	}{
 		{"balance", t.Balance, a.Balance, true, bilingual.Text{EN: "current balance", ZH: "当前余额"}},
 		{
-			"opening", t.Opening, a.Opening, a.Opening != 0 && !addsUp,
+			"opening", t.Opening, a.Opening, a.Opening != 0 && !isUnchanged,
 			bilingual.Format("opening balance of %d", "%d 年度年初余额", a.Year),
 		},
 		{
-			"credited", t.Credited, a.Credited, a.Credited != 0 && !addsUp,
+			"credited", t.Credited, a.Credited, a.Credited != 0,
 			bilingual.Text{EN: "sum of credits since the opening balance", ZH: "年初以来的划入总额"},
 		},
 		{"held", t.Held, a.Held, a.Held != 0, bilingual.Text{EN: "reserved amount", ZH: "冻结金额"}},

@@ -24,8 +24,9 @@ func TestEveryAmountIsCompared(t *testing.T) {
 		required, want string
 	}{
 		{func(*adapters.Account) {}, all, "credited", "<nil>"},
-		{func(*adapters.Account) {}, least, "", "<nil>"},
-		{func(*adapters.Account) {}, corecheck.Amounts{Balance: "60.00"}, "", "set held"},
+		{func(*adapters.Account) {}, least, "", "set opening"},
+		{func(a *adapters.Account) { a.Opening, a.Credited = 60_00, 0 }, least, "", "<nil>"},
+		{func(a *adapters.Account) { a.Opening, a.Credited = 0, 0 }, corecheck.Amounts{Balance: "60.00"}, "", "set held"},
 		{func(a *adapters.Account) { a.Held /= 100 }, all, "", "another amount than held"},
 		{func(a *adapters.Account) { a.Opening *= 100 }, all, "", "another amount than opening"},
 		{func(a *adapters.Account) { a.Opening /= 100 }, least, "", "set opening"},

@@ -176,7 +176,7 @@ func referencePeople() corecheck.People {
 		Suspended: &corecheck.Person{IDType: "01", IDNumber: "110101198507150029", Name: "测试乙"},
 		Resident:  &corecheck.Person{IDType: "01", IDNumber: "110101201012120033", Name: "测试丙"},
 		Unknown:   corecheck.Person{IDType: "01", IDNumber: "110101197001010040", Name: "无名"}, PremiumYear: 2100,
-		Amounts: corecheck.Amounts{Balance: "4084.00"},
+		Amounts: corecheck.Amounts{Balance: "4084.00", Opening: "3000.00", Credited: "1084.00"},
 	}
 }
 

@@ -26,9 +26,9 @@ func (n *Node) checkOpenings(ctx context.Context) {
 	}
 }
 
-// isCoreReady decides whether the upgrade may finish. Nobody waits for it, so only each look-up has a timeout.
-func (n *Node) isCoreReady(ctx context.Context) bool {
-	return n.exchange.CheckOpenings(ctx, exchange.SampleLarge) == nil && n.listOpenings() == nil
+// sampleCore makes the look-ups of an upgrade. Nobody waits for it, so only each look-up has a timeout.
+func (n *Node) sampleCore(ctx context.Context) error {
+	return n.exchange.CheckOpenings(ctx, exchange.SampleLarge)
 }
 
 // judgesOpenings is true on the leader, which makes the look-ups, and on every node during an upgrade.
@@ -36,18 +36,14 @@ func (n *Node) judgesOpenings() bool {
 	return n.isLeader() || n.ledger.InForce().Format < ledger.FormatResults
 }
 
-// listOpenings judges by today's rules and by later ones, which may bring a share back.
+// listOpenings judges what the look-ups have shown, and makes no call.
 func (n *Node) listOpenings() []admin.Finding {
-	book, today := n.ledger.InForce().Rules, date.Of(n.deps.Clock())
-	current, err := book.At(today)
-	if err != nil || !n.judgesOpenings() {
+	if !n.judgesOpenings() {
 		return nil
 	}
-	for _, rules := range book.Versions() {
-		f := n.exchange.Openings().Judge(&rules, today)
-		if rules.EffectiveFrom >= current.EffectiveFrom && f.Verdict != finding.Good {
-			return []admin.Finding{fitness.Export("", fitness.StepOpening, f)}
-		}
+	f := n.exchange.Openings().JudgeBook(n.ledger.InForce().Rules, date.Of(n.deps.Clock()))
+	if f.Verdict == finding.Good {
+		return nil
 	}
-	return nil
+	return []admin.Finding{fitness.Export("", fitness.StepOpening, f)}
 }

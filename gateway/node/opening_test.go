@@ -279,7 +279,7 @@ type creditlessCore struct {
 
 func (c creditlessCore) Person(ctx context.Context, p adapters.Person) (adapters.Account, error) {
 	a, err := c.SimCore.Person(ctx, p)
-	a.Opening, a.Credited = a.Balance/2, c.credited
+	a.Opening, a.Credited, a.OmitsCredited = a.Balance/2, c.credited, c.credited == 0
 	return a, err
 }
 

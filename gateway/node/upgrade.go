@@ -76,7 +76,7 @@ func (n *Node) openUpgrade() error {
 		Ask: func(ctx context.Context) map[string]int { return n.members.AskEffects(ctx) }, // It is made later.
 	}
 	if n.deps.Core != nil && !n.practice {
-		d.IsCoreReady = n.isCoreReady
+		d.SampleCore, d.HasCoreFault = n.sampleCore, func() bool { return n.listOpenings() != nil }
 	}
 	n.upgrader = upgrade.New(d)
 	set := telemetry.NewMetricSet(n.registry)

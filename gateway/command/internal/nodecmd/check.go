@@ -46,7 +46,7 @@ type Checker struct {
 	conf      config.Config
 	directory *federation.Directory // nil if there is none that the node would take
 	newest    *federation.Directory // correctly signed, but possibly rejected; may be nil
-	rules     []policy.Rules        // the versions in force and to come, if the state has been read
+	rules     *policy.RuleBook      // nil unless the state has been read
 }
 
 // NewChecker returns a checker for a configuration. The directory in force may be nil.

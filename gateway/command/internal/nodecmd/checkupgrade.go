@@ -7,6 +7,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"os"
 	"slices"
 	"time"
 
@@ -21,6 +22,7 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/core"
 	backups "gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/cluster/directorywatch"
 	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
@@ -73,7 +75,7 @@ func (c *Checker) checkRegion(ctx context.Context) {
 				Fix("Repeat this check as the node's user.", "请以节点的用户重新检查。"))
 			return
 		}
-		c.rules = listLastingRules(in.Rules, date.Of(c.p.Now()))
+		c.rules = &in.Rules
 		due = append(due, overview.JudgeUpgrade(in, c.conf, c.p.Now())...)
 	}
 	for _, f := range fitness.Merge(due) {
@@ -87,7 +89,9 @@ func (c *Checker) checkRegion(ctx context.Context) {
 	if isUpgrade {
 		c.reportUntestable()
 	}
-	if isUpgrade || lacksOpenings || len(nodes) == 0 {
+	// A node that has run may have replaced its initial rules, so only its state can tell.
+	_, noCopy := os.Stat(directorywatch.CopyPath(c.conf.DataDir))
+	if c.rules != nil || len(nodes) == 0 && noCopy != nil {
 		// CheckCore reports a core system that cannot be queried.
 		_ = c.WithCore(ctx, func(system adapters.Core) error { return c.CheckOpenings(ctx, system, nil) })
 	}
@@ -131,14 +135,6 @@ func (c *Checker) readState(ctx context.Context) (ledger.InForce, error) {
 		return cmp.Or(noRules, noBook, noKeys, noFormat)
 	})
 	return in, err
-}
-
-// listLastingRules returns the version in force, and those to come.
-func listLastingRules(book policy.RuleBook, today date.Date) []policy.Rules {
-	current, err := book.At(today)
-	return slices.DeleteFunc(book.Versions(), func(r policy.Rules) bool {
-		return err == nil && r.EffectiveFrom < current.EffectiveFrom
-	})
 }
 
 // reportUntestable names the steps of the upgrade that leave no trace on a node.
@@ -206,24 +202,23 @@ func (c *Checker) ReadRules() (policy.Rules, error) {
 // CheckOpenings reports a core system that lacks the opening balances which the rules need. These are the initial rules
 // unless the state has been read. a may be nil.
 func (c *Checker) CheckOpenings(ctx context.Context, system adapters.Core, a *adapters.Account) error {
-	versions := c.rules
-	if versions == nil {
-		initial, err := c.ReadRules()
-		if err != nil {
-			return err
-		}
-		versions = []policy.Rules{initial}
-	}
 	fields, err := fitness.ListFields(ctx, system)
 	if err != nil {
 		return err
 	}
-	for i := range versions {
-		f := fitness.Openings{Fields: fields, Account: a}.Judge(&versions[i], date.Of(c.p.Now()))
-		if f.Verdict != finding.Good {
-			c.Report(fitness.StepOpening, f)
-			break
+	seen, today := fitness.Openings{Fields: fields, Account: a}, date.Of(c.p.Now())
+	var f finding.Finding
+	if c.rules != nil {
+		f = seen.JudgeBook(*c.rules, today)
+	} else {
+		initial, unread := c.ReadRules()
+		if unread != nil {
+			return unread
 		}
+		f = seen.Judge(&initial, today)
+	}
+	if f.Verdict != finding.Good {
+		c.Report(fitness.StepOpening, f)
 	}
 	return nil
 }

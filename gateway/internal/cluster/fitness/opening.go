@@ -5,6 +5,7 @@ package fitness
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"gongji/adapters"
@@ -20,9 +21,8 @@ const StepOpening = "opening"
 type Openings struct {
 	Fields  []string          // that the core system returns for an account, if the adapter knows them
 	Account *adapters.Account // may be nil
-	// LacksCredits means that a balance has risen this year, and that no account has shown a credit. Over HTTP, a
-	// missing field looks like that.
-	LacksCredits bool
+	// OmitsCredited means that payers were looked up, and that no response had the field credited.
+	OmitsCredited bool
 }
 
 // ListFields returns the value for Openings.Fields.
@@ -36,6 +36,25 @@ func ListFields(ctx context.Context, core adapters.Core) ([]string, error) {
 		err = nil
 	}
 	return fields, err
+}
+
+// JudgeBook judges by the rules in force, and then by later versions, which may bring a share back.
+func (o Openings) JudgeBook(book policy.RuleBook, today date.Date) finding.Finding {
+	if current, none := book.At(today); none == nil {
+		if f := o.Judge(current, today); f.Verdict != finding.Good {
+			return f
+		}
+	}
+	for _, rules := range book.Versions() {
+		if f, from := o.Judge(&rules, today), rules.EffectiveFrom; from > today && f.Verdict != finding.Good {
+			return f.Fix(
+				fmt.Sprintf("The later rules with effective_from %[1]s need these figures. Replace that version, or "+
+					"run gateway rules withdraw %[1]s. To keep it, see docs/core-sql.md#look-up-a-person.", from),
+				fmt.Sprintf("effective_from 为 %[1]s 的后续规则需要这些数据。请替换该版本，或执行 gateway rules withdraw %[1]s。"+
+					"如需保留，见 docs/core-sql.md#look-up-a-person。", from))
+		}
+	}
+	return finding.Finding{Verdict: finding.Good}
 }
 
 // Judge warns of figures that are late in the first days of a benefit year, and fails for other missing ones.
@@ -53,7 +72,7 @@ func (o Openings) Judge(rules *policy.Rules, day date.Date) finding.Finding {
 	case !rules.UsesOpening():
 	case lacks("year"), lacks("opening"), isLate && (o.Account.Year == 0 || rules.RequiresOpening(day)):
 		return finding.Fail("the core system does not return this year's opening balances", "核心系统未返回本年度的年初余额").Fix(en, zh)
-	case rules.CarriedOver && (o.LacksCredits || lacks("credited")):
+	case rules.CarriedOver && (o.OmitsCredited || lacks("credited")):
 		return finding.Fail("the core system does not return this year's credits", "核心系统未返回本年度的划入金额").Fix(en, zh)
 	case isLate:
 		return finding.Warn("the core system has not published this year's opening balances, so quotas are estimates",

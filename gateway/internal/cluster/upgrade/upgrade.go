@@ -39,9 +39,10 @@ type Deps struct {
 	Ask    func(ctx context.Context) map[string]int // what each member announces; 0: it does not respond
 	Config config.Upgrade
 	Logger *slog.Logger
-	// IsCoreReady reports whether the core system gives what the newest version requires, so that it declines no bill
-	// that is paid now. It is nil in a region without an external core system.
-	IsCoreReady func(ctx context.Context) bool
+	// SampleCore looks accounts up. It is nil in a region without an external core system.
+	SampleCore func(ctx context.Context) error
+	// HasCoreFault reports whether any look-up has shown that the newest version would decline a bill that is paid now.
+	HasCoreFault func() bool
 }
 
 // Upgrader is one node's part in an upgrade. Safe for concurrent use.
@@ -51,8 +52,13 @@ type Upgrader struct {
 	mu      sync.Mutex
 	waiting []string // members that keep the version from rising
 
-	isCoreReady atomic.Pointer[bool] // nil until IsCoreReady was asked
-	askCoreAt   time.Time            // Only Run uses it.
+	sample atomic.Pointer[coreSample] // nil before the first one
+}
+
+// coreSample is how a call of SampleCore has ended. It stops at its first fault, so it must then be repeated.
+type coreSample struct {
+	at                 time.Time
+	hasError, hasFault bool
 }
 
 // New makes an upgrader, and starts nothing.
@@ -64,8 +70,8 @@ func (u *Upgrader) Version() int { return max(u.Ledger.InForce().Format, ledger.
 // Announce returns the highest effects version that this node agrees to. With upgrade.hold, it agrees to none while
 // the gate is closed, because the other members would take a lower number for an older program.
 func (u *Upgrader) Announce() int {
-	switch isReady := u.isCoreReady.Load(); {
-	case u.IsCoreReady != nil && isOpen(u.Ledger) && (isReady == nil || !*isReady):
+	switch {
+	case u.SampleCore != nil && isOpen(u.Ledger) && !u.isCoreReady():
 		return u.Version()
 	case !u.Config.Hold:
 		return ledger.FormatNewest
@@ -160,23 +166,33 @@ func (u *Upgrader) chooseVersion(announced map[string]int) int {
 	return agreed
 }
 
-// askCore renews isCoreReady. Every node asks, because each has its own queries.
+// isCoreReady judges anew each time, because a bill may have shown an account that the sample has missed.
+func (u *Upgrader) isCoreReady() bool {
+	s := u.sample.Load()
+	return s != nil && !s.hasError && !s.hasFault && !u.HasCoreFault()
+}
+
+// askCore renews the sample when it is old, or the verdict has changed. Every node asks, because each has its own
+// queries.
 func (u *Upgrader) askCore(ctx context.Context) {
-	if u.IsCoreReady == nil || u.Config.Hold || !isOpen(u.Ledger) || time.Now().Before(u.askCoreAt) {
+	if u.SampleCore == nil || u.Config.Hold || !isOpen(u.Ledger) {
 		return
 	}
-	isReady, wait := u.IsCoreReady(ctx), askCoreEvery
-	if isReady {
+	wait := askCoreEvery
+	if u.isCoreReady() {
 		wait = coreReadyFor
 	}
-	u.isCoreReady.Store(&isReady)
-	u.askCoreAt = time.Now().Add(wait)
+	if s := u.sample.Load(); s != nil && time.Since(s.at) < wait && s.hasFault == u.HasCoreFault() {
+		return
+	}
+	err := u.SampleCore(ctx)
+	u.sample.Store(&coreSample{at: time.Now(), hasError: err != nil, hasFault: u.HasCoreFault()})
 }
 
 // limitVersion stops a region behind the gate at the version at which it serves, because only then can it ask its core
 // system. A new region has no bills to protect.
 func (u *Upgrader) limitVersion(agreed int) int {
-	if u.IsCoreReady == nil || isOpen(u.Ledger) {
+	if u.SampleCore == nil || isOpen(u.Ledger) {
 		return agreed
 	}
 	if isBlank, _ := leader.ReadOwnState(u.Log, u.Ledger, ledger.View.IsBlank); isBlank {
@@ -193,7 +209,7 @@ func (u *Upgrader) nameWaiting() string {
 
 // ListWarnings says what the upgrade of a serving region waits for.
 func (u *Upgrader) ListWarnings() []string {
-	if isReady := u.isCoreReady.Load(); isReady != nil && !*isReady && u.Version() < ledger.FormatNewest {
+	if s := u.sample.Load(); s != nil && u.Version() < ledger.FormatNewest && (s.hasError || u.HasCoreFault()) {
 		return []string{"the upgrade finishes when the core system returns this year's opening balances: see gateway " +
 			"status / 核心系统返回本年度的年初余额后，升级才会完成：见 gateway status"}
 	}

@@ -19,6 +19,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
@@ -327,7 +328,7 @@ func (s *Server) approveAct(w http.ResponseWriter, q *http.Request) (any, error)
 		}
 	}
 	if pending && a.Change != nil {
-		if err = s.recheckKey(a.Change); err != nil {
+		if err = s.recheckChange(q.Context(), a.Change); err != nil {
 			return nil, err
 		}
 	}
@@ -337,4 +338,20 @@ func (s *Server) approveAct(w http.ResponseWriter, q *http.Request) (any, error)
 		}
 	}
 	return s.decideAct(q, c)
+}
+
+// recheckChange repeats the checks of a request, because other keys or rules may have come while it waited.
+func (s *Server) recheckChange(ctx context.Context, pending *access.ActChange) error {
+	command, _ := ledger.DecodeCommand(pending.Command) // Apply rejects a command, or rules, that cannot be read.
+	switch c := command.(type) {
+	case *access.RegisterPlatform:
+		if err := s.checkKeyReach(c); err != nil {
+			return refuseKey(err)
+		}
+	case *ledger.SetRules:
+		if rules, err := policy.DecodeRules(c.Rules); err == nil {
+			return s.requireOpenings(ctx, &rules)
+		}
+	}
+	return nil
 }

@@ -125,17 +125,6 @@ func (s *Server) checkKeyReach(c *access.RegisterPlatform) error {
 	return overview.CheckRegistration(s.Ledger.InForce(), c, s.Now())
 }
 
-// recheckKey repeats that check for a pending act, because another key may have been registered while it waited.
-func (s *Server) recheckKey(pending *access.ActChange) error {
-	c, _ := ledger.DecodeCommand(pending.Command) // Apply rejects a command that cannot be read.
-	if key, ok := c.(*access.RegisterPlatform); ok {
-		if err := s.checkKeyReach(key); err != nil {
-			return refuseKey(err)
-		}
-	}
-	return nil
-}
-
 // judgeWideKeys judges this node's configuration. It leaves the stored keys to the leader, whose state is current.
 func (s *Server) judgeWideKeys(in ledger.InForce) []admin.Finding {
 	var out []admin.Finding

@@ -20,7 +20,7 @@ type seenOpenings struct {
 	mu    sync.Mutex
 	owner person.Person
 
-	hasCredits bool // in any account
+	hasCredited bool // A response had that field. Others may omit a zero.
 }
 
 // lookUpAccount is Core.Person, and notes the opening balance of an account that may pay.
@@ -32,8 +32,8 @@ func (s *Exchange) lookUpAccount(ctx context.Context, who person.Person) (adapte
 	defer seen.mu.Unlock()
 	isLate := a.InYear(adapters.YearOf(ctx, s.Now())).Provisional
 	if err == nil && mayPay && !isLate {
-		seen.hasCredits = seen.hasCredits || a.Credited > 0
-		seen.LacksCredits = !seen.hasCredits && (seen.LacksCredits || a.Balance > a.Opening)
+		seen.hasCredited = seen.hasCredited || !a.OmitsCredited
+		seen.OmitsCredited = !seen.hasCredited
 	}
 	switch {
 	case err == nil && mayPay && isLate:
