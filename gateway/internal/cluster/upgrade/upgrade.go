@@ -185,6 +185,9 @@ func (u *Upgrader) askCore(ctx context.Context) {
 	if s := u.sample.Load(); s != nil && time.Since(s.at) < wait && s.hasFault == u.HasCoreFault() {
 		return
 	}
+	if u.Log.Read(ctx, func(consensus.Reader) error { return nil }) != nil {
+		return // A node that has not caught up would miss payers.
+	}
 	err := u.SampleCore(ctx)
 	u.sample.Store(&coreSample{at: time.Now(), hasError: err != nil, hasFault: u.HasCoreFault()})
 }
