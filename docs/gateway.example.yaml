@@ -285,7 +285,8 @@ upgrade:                    # When the region activates a newer effects version 
   hold: false               # If true, activation is postponed, so that all nodes can still be rolled back
                             # (docs/operations/upgrade.md#keep-the-option-to-roll-back).
   without: []               # Members that are permanently lost. The upgrade does not wait for them
-                            # (docs/operations/upgrade.md#a-member-is-lost).
+                            # (docs/operations/upgrade.md#a-member-is-lost). The word opening accepts opening balances
+                            # that are far from the current balances.
 
 notices:                    # Webhook calls to platforms (docs/operations/operators.md#notices-webhooks).
   ca_file: ""               # CA certificates of the platforms, in PEM. If empty, the system's CAs are used.

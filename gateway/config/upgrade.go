@@ -4,5 +4,5 @@ package config
 // member runs that program; from then on there is no way back.
 type Upgrade struct {
 	Hold    bool     `yaml:"hold"`    // this node does not agree yet, so that all can still go back
-	Without []string `yaml:"without"` // members that are lost for good, and are not waited for
+	Without []string `yaml:"without"` // lost members that are not waited for, or "opening"
 }

@@ -4,6 +4,7 @@ package node
 
 import (
 	"context"
+	"slices"
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/cluster/fitness"
@@ -41,7 +42,10 @@ func (n *Node) listOpenings() []admin.Finding {
 	if !n.judgesOpenings() {
 		return nil
 	}
-	f := n.exchange.Openings().JudgeBook(n.ledger.InForce().Rules, date.Of(n.deps.Clock()))
+	seen := n.exchange.Openings()
+	seen.AreOdd = n.exchange.HasOddOpenings() && n.ledger.InForce().Format < ledger.FormatResults &&
+		!slices.Contains(n.cfg.Upgrade.Without, fitness.StepOpening)
+	f := seen.JudgeBook(n.ledger.InForce().Rules, date.Of(n.deps.Clock()))
 	if f.Verdict == finding.Good {
 		return nil
 	}

@@ -23,6 +23,9 @@ type Openings struct {
 	Account *adapters.Account // may be nil
 	// OmitsCredited means that payers were looked up, and that no response had the field credited.
 	OmitsCredited bool
+	// AreOdd means that most opening balances are far from the current balances. Only an upgrade waits for that, because
+	// a new region has compared one that a person has typed.
+	AreOdd bool
 }
 
 // ListFields returns the value for Openings.Fields.
@@ -60,10 +63,12 @@ func (o Openings) JudgeBook(book policy.RuleBook, today date.Date) finding.Findi
 // Judge warns of figures that are late in the first days of a benefit year, and fails for other missing ones.
 func (o Openings) Judge(rules *policy.Rules, day date.Date) finding.Finding {
 	const (
-		en = "Return year and opening for every account, and credited under carried_over_only. Or apply rules without " +
-			"annual_share and carried_over_only. Otherwise an upgrade does not finish, and payments are declined after " +
-			"day 31 of the benefit year. See docs/core-sql.md#look-up-a-person."
-		zh = "请为每个账户返回 year 和 opening，设有 carried_over_only 时还须返回 credited；或启用不含 annual_share 和 carried_over_only 的规则。" +
+		en = "Return year and opening for every account, and credited under carried_over_only. A node reads a changed " +
+			"query from its gateway.yaml when it restarts. Or apply rules without annual_share and carried_over_only. " +
+			"Otherwise an upgrade does not finish, and payments are declined after day 31 of the benefit year. " +
+			"See docs/core-sql.md#look-up-a-person."
+		zh = "请为每个账户返回 year 和 opening，设有 carried_over_only 时还须返回 credited（在 gateway.yaml 中修改的查询须重启节点才生效）；" +
+			"或启用不含 annual_share 和 carried_over_only 的规则。" +
 			"否则升级无法完成，且医保年度第 31 天之后将拒绝支付。见 docs/core-sql.md#look-up-a-person。"
 	)
 	lacks := func(field string) bool { return o.Fields != nil && !slices.Contains(o.Fields, field) }
@@ -74,6 +79,12 @@ func (o Openings) Judge(rules *policy.Rules, day date.Date) finding.Finding {
 		return finding.Fail("the core system does not return this year's opening balances", "核心系统未返回本年度的年初余额").Fix(en, zh)
 	case rules.CarriedOver && (o.OmitsCredited || lacks("credited")):
 		return finding.Fail("the core system does not return this year's credits", "核心系统未返回本年度的划入金额").Fix(en, zh)
+	case o.AreOdd:
+		return finding.Fail("most opening balances are below a tenth or above ten times the current balance",
+			"多数年初余额不足当前余额的十分之一或超过其十倍").Fix(
+			"Fill the column of opening balances, and check its conversion between yuan and fen. If the figures are "+
+				"right, set upgrade: {without: [opening]} on every node, and restart it. Until then, the upgrade waits.",
+			"请填入年初余额，并检查元和分的换算。如果数据无误，请在每个节点上设置 upgrade: {without: [opening]} 并重启。在此之前升级不会完成。")
 	case isLate:
 		return finding.Warn("the core system has not published this year's opening balances, so quotas are estimates",
 			"核心系统尚未公布本年度的年初余额，额度为估算值").Fix(en, zh)

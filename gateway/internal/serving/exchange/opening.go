@@ -21,6 +21,30 @@ type seenOpenings struct {
 	owner person.Person
 
 	hasCredited bool // A response had that field. Others may omit a zero.
+
+	oddLead int  // look-ups with an odd opening balance, less those with a plausible one
+	isOdd   bool // Most opening balances of the last sample were odd.
+}
+
+// oddFactor is how far an opening balance may be from the current balance, and still be plausible.
+const oddFactor = 10
+
+// count notes whether an account with money has an odd opening balance.
+func (o *seenOpenings) count(a adapters.Account) {
+	switch {
+	case a.Balance <= 0:
+	case a.Opening < a.Balance/oddFactor || a.Opening/oddFactor > a.Balance:
+		o.oddLead++
+	default:
+		o.oddLead--
+	}
+}
+
+// HasOddOpenings reports whether the last sample looked like an unfilled column, or like a mix-up of yuan and fen.
+func (s *Exchange) HasOddOpenings() bool {
+	s.openings.mu.Lock()
+	defer s.openings.mu.Unlock()
+	return s.openings.isOdd
 }
 
 // lookUpAccount is Core.Person, and notes the opening balance of an account that may pay.
@@ -34,6 +58,7 @@ func (s *Exchange) lookUpAccount(ctx context.Context, who person.Person) (adapte
 	if err == nil && mayPay && !isLate {
 		seen.hasCredited = seen.hasCredited || !a.OmitsCredited
 		seen.OmitsCredited = !seen.hasCredited
+		seen.count(a)
 	}
 	switch {
 	case err == nil && mayPay && isLate:
@@ -63,7 +88,7 @@ func (s *Exchange) CheckOpenings(ctx context.Context, payers int) error {
 	}
 	s.openings.mu.Lock()
 	s.openings.Fields = fields
-	owner := s.openings.owner
+	owner, lead := s.openings.owner, s.openings.oddLead
 	s.openings.mu.Unlock()
 	if owner.IDType != "" {
 		_, _, _ = s.coreFacts(ctx, owner) // After an error, the account stays remembered.
@@ -86,8 +111,11 @@ func (s *Exchange) CheckOpenings(ctx context.Context, payers int) error {
 			break
 		}
 	}
-	if responses > 0 && ctx.Err() == nil {
-		return nil
+	if responses == 0 || ctx.Err() != nil {
+		return err
 	}
-	return err
+	s.openings.mu.Lock()
+	defer s.openings.mu.Unlock()
+	s.openings.isOdd = s.openings.oddLead > lead
+	return nil
 }
