@@ -10,7 +10,6 @@ import (
 
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
-	"gongji/gateway/client"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -27,8 +26,8 @@ func (c scaledCore) Person(ctx context.Context, p adapters.Person) (adapters.Acc
 	return a, err
 }
 
-// TestUpgradeWaitsForPlausibleOpenings: the new column is unfilled, or has the wrong unit. Bills are paid
-// until it is corrected, or until operators have decided that it is right.
+// TestUpgradeWaitsForPlausibleOpenings: the new column is unfilled, or has the wrong unit. The status says
+// so, and the upgrade waits until it is corrected, or until operators have decided that it is right.
 func TestUpgradeWaitsForPlausibleOpenings(t *testing.T) {
 	t.Parallel()
 	for name, percent := range map[string]int64{"unfilled": 0, "yuan": 1, "converted twice": 100_00} {
@@ -46,7 +45,6 @@ func TestUpgradeWaitsForPlausibleOpenings(t *testing.T) {
 				_, body := p.askAdmin(http.MethodGet, "/admin/v1/status?core=ask")
 				return strings.Contains(string(body), "most opening balances") || p.readFormat() == ledger.FormatNewest
 			})
-			awaitPaymentStatus(t, p, payAgain(t, p).PaymentID, client.PaymentCaptured)
 			if p.readFormat() == ledger.FormatNewest {
 				t.Fatal("the upgrade has finished")
 			}

@@ -59,6 +59,14 @@ func TestUpgradeWithoutOpeningBalances(t *testing.T) {
 
 	bj, first := f.beijing, f.beijing.nodes[0]
 	f.checkBesideRelease()
+	for _, wrong := range []string{"* 0", "/ 100", "* 100"} { // The check finds these before a node uses the query.
+		edited := fill(t, readFile(t, f.path(first.folder, "gateway.yaml")), "AS unused", wrong+" "+columns)
+		f.write(filepath.Join(first.folder, "edited.yaml"), edited)
+		f.run(first.folder, expectFailure("gateway check --config edited.yaml"), `FAIL +opening +most opening balances`)
+	}
+	edited := fill(t, readFile(t, f.path(first.folder, "gateway.yaml")), "AS unused", columns)
+	f.write(filepath.Join(first.folder, "edited.yaml"), edited)
+	f.run(first.folder, expectFailure("gateway check --config edited.yaml")+" && ! grep -E ' opening ' said.txt")
 	restartAndPay := func() {
 		for _, n := range bj.nodes {
 			f.whileStopped(n, "")

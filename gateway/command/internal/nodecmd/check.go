@@ -27,6 +27,7 @@ import (
 	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/admin"
 	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/internal/support/lists"
@@ -46,7 +47,8 @@ type Checker struct {
 	conf      config.Config
 	directory *federation.Directory // nil if there is none that the node would take
 	newest    *federation.Directory // correctly signed, but possibly rejected; may be nil
-	rules     *policy.RuleBook      // nil unless the state has been read
+	state     *ledger.InForce       // nil unless the state has been read
+	payers    map[string][]byte     // encrypted identities by person number, only before the upgrade
 }
 
 // NewChecker returns a checker for a configuration. The directory in force may be nil.

@@ -24,7 +24,6 @@ import (
 	backups "gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/cluster/directorywatch"
 	"gongji/gateway/internal/cluster/fitness"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
 	"gongji/gateway/internal/fsm/access"
@@ -75,7 +74,7 @@ func (c *Checker) checkRegion(ctx context.Context) {
 				Fix("Repeat this check as the node's user.", "请以节点的用户重新检查。"))
 			return
 		}
-		c.rules = &in.Rules
+		c.state = &in
 		due = append(due, overview.JudgeUpgrade(in, c.conf, c.p.Now())...)
 	}
 	for _, f := range fitness.Merge(due) {
@@ -91,7 +90,7 @@ func (c *Checker) checkRegion(ctx context.Context) {
 	}
 	// A node that has run may have replaced its initial rules, so only its state can tell.
 	_, noCopy := os.Stat(directorywatch.CopyPath(c.conf.DataDir))
-	if c.rules != nil || len(nodes) == 0 && noCopy != nil {
+	if c.state != nil || len(nodes) == 0 && noCopy != nil {
 		// CheckCore reports a core system that cannot be queried.
 		_ = c.WithCore(ctx, func(system adapters.Core) error { return c.CheckOpenings(ctx, system, nil) })
 	}
@@ -132,14 +131,17 @@ func (c *Checker) readState(ctx context.Context) (ledger.InForce, error) {
 		in.Rules, noBook = policy.NewRuleBook(versions...)
 		in.Platforms, noKeys = v.Platforms()
 		in.Format, noFormat = v.Format()
-		return cmp.Or(noRules, noBook, noKeys, noFormat)
+		if err := cmp.Or(noRules, noBook, noKeys, noFormat); err != nil || in.Format >= ledger.FormatResults {
+			return err
+		}
+		return c.samplePayers(v)
 	})
 	return in, err
 }
 
 // reportUntestable names the steps of the upgrade that leave no trace on a node.
 func (c *Checker) reportUntestable() {
-	if c.conf.Adapter.Kind == config.AdapterREST {
+	if c.conf.Adapter.Kind == config.AdapterREST && len(c.payers) == 0 {
 		c.Report(fitness.StepOpening, finding.Warn("only an upgraded node can test the opening balances",
 			"年初余额只能由升级后的节点检验").Fix(
 			"Make sure that the call person returns year, opening and account. The upgrade waits for the first two.",
@@ -197,28 +199,4 @@ func (c *Checker) ReadRules() (policy.Rules, error) {
 		return rulebook.LoadBuiltIn(c.conf.Region)
 	}
 	return rulebook.ReadEarlierFile(c.conf.RulesFile)
-}
-
-// CheckOpenings reports a core system that lacks the opening balances which the rules need. These are the initial rules
-// unless the state has been read. a may be nil.
-func (c *Checker) CheckOpenings(ctx context.Context, system adapters.Core, a *adapters.Account) error {
-	fields, err := fitness.ListFields(ctx, system)
-	if err != nil {
-		return err
-	}
-	seen, today := fitness.Openings{Fields: fields, Account: a}, date.Of(c.p.Now())
-	var f finding.Finding
-	if c.rules != nil {
-		f = seen.JudgeBook(*c.rules, today)
-	} else {
-		initial, unread := c.ReadRules()
-		if unread != nil {
-			return unread
-		}
-		f = seen.Judge(&initial, today)
-	}
-	if f.Verdict != finding.Good {
-		c.Report(fitness.StepOpening, f)
-	}
-	return nil
 }

@@ -28,6 +28,19 @@ type Openings struct {
 	AreOdd bool
 }
 
+// WeighOpening returns 1 for an odd opening balance, -1 for a plausible one, and 0 for an account without money. A
+// sample whose sum is positive sets Openings.AreOdd.
+func WeighOpening(a adapters.Account) int {
+	const factor = 10
+	switch {
+	case a.Balance <= 0:
+		return 0
+	case a.Opening < a.Balance/factor || a.Opening/factor > a.Balance:
+		return 1
+	}
+	return -1
+}
+
 // ListFields returns the value for Openings.Fields.
 func ListFields(ctx context.Context, core adapters.Core) ([]string, error) {
 	lister, ok := core.(adapters.FieldLister)
@@ -82,9 +95,9 @@ func (o Openings) Judge(rules *policy.Rules, day date.Date) finding.Finding {
 	case o.AreOdd:
 		return finding.Fail("most opening balances are below a tenth or above ten times the current balance",
 			"多数年初余额不足当前余额的十分之一或超过其十倍").Fix(
-			"Fill the column of opening balances, and check its conversion between yuan and fen. If the figures are "+
-				"right, set upgrade: {without: [opening]} on every node, and restart it. Until then, the upgrade waits.",
-			"请填入年初余额，并检查元和分的换算。如果数据无误，请在每个节点上设置 upgrade: {without: [opening]} 并重启。在此之前升级不会完成。")
+			"Fill the column of opening balances, and check its conversion between yuan and fen, before a node starts "+
+				"with that query. If the figures are right, set upgrade: {without: [opening]} on every node.",
+			"请在节点使用该查询启动之前填入年初余额，并检查元和分的换算。如果数据无误，请在每个节点上设置 upgrade: {without: [opening]}。")
 	case isLate:
 		return finding.Warn("the core system has not published this year's opening balances, so quotas are estimates",
 			"核心系统尚未公布本年度的年初余额，额度为估算值").Fix(en, zh)

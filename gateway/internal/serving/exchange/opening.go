@@ -22,22 +22,8 @@ type seenOpenings struct {
 
 	hasCredited bool // A response had that field. Others may omit a zero.
 
-	oddLead int  // look-ups with an odd opening balance, less those with a plausible one
+	oddLead int  // the sum of fitness.WeighOpening over all look-ups
 	isOdd   bool // Most opening balances of the last sample were odd.
-}
-
-// oddFactor is how far an opening balance may be from the current balance, and still be plausible.
-const oddFactor = 10
-
-// count notes whether an account with money has an odd opening balance.
-func (o *seenOpenings) count(a adapters.Account) {
-	switch {
-	case a.Balance <= 0:
-	case a.Opening < a.Balance/oddFactor || a.Opening/oddFactor > a.Balance:
-		o.oddLead++
-	default:
-		o.oddLead--
-	}
 }
 
 // HasOddOpenings reports whether the last sample looked like an unfilled column, or like a mix-up of yuan and fen.
@@ -58,7 +44,7 @@ func (s *Exchange) lookUpAccount(ctx context.Context, who person.Person) (adapte
 	if err == nil && mayPay && !isLate {
 		seen.hasCredited = seen.hasCredited || !a.OmitsCredited
 		seen.OmitsCredited = !seen.hasCredited
-		seen.count(a)
+		seen.oddLead += fitness.WeighOpening(a)
 	}
 	switch {
 	case err == nil && mayPay && isLate:

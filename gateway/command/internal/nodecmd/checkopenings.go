@@ -1,0 +1,98 @@
+package nodecmd
+
+// This file checks the opening balances that a configuration's queries return, before a node uses them.
+
+import (
+	"context"
+	"slices"
+
+	"gongji/adapters"
+	"gongji/crypto"
+	"gongji/gateway/internal/cluster/fitness"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/vault"
+	"gongji/gateway/internal/support/finding"
+)
+
+// payersMax is how many accounts the check before an upgrade looks up.
+const payersMax = 64
+
+// CheckOpenings reports a core system that lacks the opening balances which the rules need. These are the initial rules
+// unless the state has been read. a may be nil.
+func (c *Checker) CheckOpenings(ctx context.Context, system adapters.Core, a *adapters.Account) error {
+	fields, err := fitness.ListFields(ctx, system)
+	if err != nil {
+		return err
+	}
+	seen, today := fitness.Openings{Fields: fields, Account: a}, date.Of(c.p.Now())
+	var f finding.Finding
+	if c.state != nil {
+		// checkKeys reports keys that cannot be opened.
+		_ = c.withKeys(func(ring crypto.KeyKeeper) error { return c.lookUpPayers(ctx, system, ring, &seen) })
+		f = seen.JudgeBook(c.state.Rules, today)
+	} else {
+		initial, unread := c.ReadRules()
+		if unread != nil {
+			return unread
+		}
+		f = seen.Judge(&initial, today)
+	}
+	if f.Verdict != finding.Good {
+		c.Report(fitness.StepOpening, f)
+	}
+	return nil
+}
+
+// samplePayers notes some payers with open grants.
+func (c *Checker) samplePayers(v ledger.View) error {
+	page, err := v.SweepPage(ledger.SweepRecord{Side: ledger.SweepPayers}, c.p.Now())
+	if err != nil {
+		return err
+	}
+	c.payers = map[string][]byte{}
+	for _, i := range page.Items {
+		p, unread := v.Person(i.Person)
+		if unread != nil || len(c.payers) == payersMax {
+			return unread
+		}
+		if p != nil && !i.Over {
+			c.payers[i.Person] = p.Sealed
+		}
+	}
+	return nil
+}
+
+// lookUpPayers adds what the accounts of the sampled payers show. It skips an account that cannot be read or pay.
+func (c *Checker) lookUpPayers(ctx context.Context, system adapters.Core, ring crypto.KeyRing, seen *fitness.Openings,
+) error {
+	identities, err := vault.New(ring, nil, nil) // It only decrypts.
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	now := c.p.Now()
+	year, weight := c.state.BenefitYear(now), 0
+	ctx = adapters.WithYearStart(adapters.WithYear(ctx, year), c.state.BenefitYearStart(now))
+	for _, sealed := range c.payers {
+		who, failed := identities.Open(sealed)
+		if failed == nil {
+			who, failed = c.state.Rules.NameDocument(who, date.Of(now))
+		}
+		var a adapters.Account
+		if failed == nil {
+			a, failed = system.Person(ctx, ledger.CorePerson(who))
+		}
+		switch {
+		case failed != nil, policy.CheckPayer(policy.Scheme(a.Scheme), policy.InsuredStatus(a.Status)) != nil:
+		case a.InYear(year).Provisional:
+			seen.Account = &a
+		default:
+			weight += fitness.WeighOpening(a)
+		}
+	}
+	seen.AreOdd = weight > 0 && !slices.Contains(c.conf.Upgrade.Without, fitness.StepOpening)
+	return nil
+}
