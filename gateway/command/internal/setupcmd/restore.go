@@ -254,7 +254,7 @@ func (s *setupRun) checkKit(ctx context.Context, g *setup.Founding, k *kit.Kit, 
 	for name, content := range g.Draft.Files {
 		err = cmp.Or(err, s.folder.Write(name, content))
 	}
-	target, unopened := s.sourceStore().OpenTarget(s.p, chosen.From)
+	target, unopened := s.sourceStore(chosen.From).OpenTarget(s.p, chosen.From)
 	if err = cmp.Or(err, unopened); err != nil {
 		return err
 	}
@@ -263,8 +263,9 @@ func (s *setupRun) checkKit(ctx context.Context, g *setup.Founding, k *kit.Kit, 
 	return err
 }
 
-func (s *setupRun) sourceStore() nodecmd.BackupStore {
-	if s.folder.Has(sourceName) {
+// sourceStore gives a folder no S3 settings, although an earlier attempt may have left some.
+func (s *setupRun) sourceStore(from string) nodecmd.BackupStore {
+	if strings.Contains(from, "://") && s.folder.Has(sourceName) {
 		return nodecmd.BackupStore{S3File: s.folder.Path(sourceName)}
 	}
 	return nodecmd.BackupStore{}
@@ -317,7 +318,7 @@ func (s *setupRun) restore(
 		return nil, err
 	}
 	r := nodecmd.NewRestore(located)
-	r.BackupStore = s.sourceStore()
+	r.BackupStore = s.sourceStore(o.From)
 	approved, err := json.Marshal(by)
 	if err = errors.Join(err, s.folder.Write(restoringName, []byte(c.DataDir))); err == nil {
 		p := *s.p

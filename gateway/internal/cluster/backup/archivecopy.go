@@ -55,7 +55,7 @@ func (t *Target) KeepArchive(ctx context.Context, h ledger.History, name, digest
 	if t.FetchArchive(ctx, name, verify) == nil { // The copy is of no use if its key is only in this node's memory.
 		return t.keepKeys(ctx, h)
 	}
-	return t.runDetached(ctx, func() error {
+	failed := t.runDetached(ctx, func() error {
 		if err := t.claimHistory(ctx, h); err != nil {
 			return err
 		}
@@ -69,6 +69,10 @@ func (t *Target) KeepArchive(ctx context.Context, h ledger.History, name, digest
 		}
 		return j.storeFile(ctx, f, openLater(source))
 	})
+	if failed != nil {
+		return failed
+	}
+	return t.FetchArchive(ctx, name, verify) // A corrupted encrypted copy hides the plaintext that storeFile has read.
 }
 
 // CheckSeparate returns an error if two targets are one bucket, or if one folder is or contains the other. Unlike the

@@ -49,7 +49,7 @@ func (l *ShippedLog) CompareWith(ctx context.Context, configured *Target, isName
 	return l.checkEnd()
 }
 
-// targetEnd is the last entry that a target can restore.
+// targetEnd is the last entry that a target has, even after a gap.
 type targetEnd struct {
 	address           string
 	generation, index uint64
@@ -75,8 +75,8 @@ func (t *Target) findEnd(ctx context.Context, history string) (targetEnd, error)
 	}
 	newest := slices.MaxFunc(all, compareBackups)
 	segments, unlisted := t.listSegments(ctx, newest.Generation, newest.Index+1)
-	reach, _ := findReach(newest.Index, segments)
-	return targetEnd{t.address, newest.Generation, reach}, cmp.Or(err, unlisted)
+	_, end := findReach(newest.Index, segments)
+	return targetEnd{t.address, newest.Generation, end}, cmp.Or(err, unlisted)
 }
 
 // checkEnd compares the last entry that was really read with the ends of the region's targets.
@@ -91,9 +91,10 @@ func (l *ShippedLog) checkEnd() error {
 			"%s reaches entry %d of generation %d, but this restore reaches only entry %d of generation %d",
 			"%[1]s 可恢复到第 %[3]d 代第 %[2]d 条，本次仅到第 %[5]d 代第 %[4]d 条", t.address, t.index, t.generation, own, m.Generation)
 		if isChosen := l.isNamed || own == l.asked; !isChosen && m.Version != 0 { // A bare snapshot cannot be named.
-			return bilingual.Errorf("%w: %s. Restore from there. To give up the newer data instead, add "+
-				"--name %s --index %d, and omit any --before",
-				"%[2]s。请从该位置恢复。如要放弃较新的数据，请加 --name %[3]s --index %[4]d，且不带 --before", ErrOutdated, newer, m.Name, own)
+			return bilingual.Errorf("%w: %s. Restore from there. If its log has a gap, first copy the missing segments "+
+				"into it. To give up the newer data instead, add --name %s --index %d, and omit any --before",
+				"%[2]s。请从该位置恢复；如其日志有缺口，请先把缺失的日志段复制进去。"+
+					"如要放弃较新的数据，请加 --name %[3]s --index %[4]d，且不带 --before", ErrOutdated, newer, m.Name, own)
 		}
 		m.warn(fmt.Sprintf("backup.target has newer data: %s / backup.target 的备份更新：%s", newer.EN, newer.ZH))
 	}

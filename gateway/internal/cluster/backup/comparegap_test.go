@@ -3,6 +3,7 @@ package backup_test
 import (
 	"errors"
 	"os"
+	"strings"
 	"testing"
 
 	"gongji/gateway/internal/cluster/backup"
@@ -25,6 +26,12 @@ func TestGapDoesNotHideANewerTarget(t *testing.T) {
 		}
 		if last, err := elsewhere.restoreBeside(s); !errors.Is(err, backup.ErrOutdated) {
 			s.t.Errorf("the restore ends at entry %d, although the target has the entries 16 to 25: %v", last, err)
+		}
+		lost := copied[len(copied)-1] // The error says to copy it back.
+		text, err := os.ReadFile(strings.Replace(lost, s.dir, elsewhere.dir, 1))
+		must(s.t, err, os.WriteFile(lost, text, 0o600))
+		if got, failed := s.restore("", 0); got != "a 25" || failed != nil {
+			s.t.Errorf("the repaired target restores %q: %v", got, failed)
 		}
 	})
 }

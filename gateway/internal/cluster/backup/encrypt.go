@@ -107,6 +107,16 @@ func (e *encryptedStore) listBoth(ctx context.Context, list lister, from, until 
 	return sizes, err
 }
 
+// listEncrypted returns the stored sizes of the encrypted files, under names without the prefix.
+func (e *encryptedStore) listEncrypted(ctx context.Context, from, until string) (map[string]int64, error) {
+	found, err := e.raw.listFiles(ctx, encryptedPrefix+from, encryptedPrefix+until)
+	sizes := make(map[string]int64, len(found))
+	for key, size := range found {
+		sizes[strings.TrimPrefix(key, encryptedPrefix)] = size
+	}
+	return sizes, err
+}
+
 func (e *encryptedStore) listPlain(ctx context.Context, from, until string) (map[string]int64, error) {
 	return e.listPlainWith(ctx, e.raw.listFiles, from, until)
 }

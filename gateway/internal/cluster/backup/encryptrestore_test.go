@@ -24,7 +24,7 @@ func (s *site) restoreBeside(configured *site) (uint64, error) {
 	err = s.Restore(ctx, m, config.Config{Region: string(region)}, func(string) error {
 		failed := log.CompareWith(ctx, configured.Target, false)
 		if entries := log.Entries(ctx); failed == nil && entries != nil {
-			for _, failed = range entries { //nolint:revive // an error is the last value
+			for _, failed = range entries { // An error is the last value.
 			}
 		}
 		return failed

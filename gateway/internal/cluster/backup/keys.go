@@ -269,8 +269,8 @@ func (e *encryptedStore) openKeys(ctx context.Context, ring crypto.KeyRing, mayC
 	return err
 }
 
-// needsNewKey reports whether no opened key may encrypt new files. A target without backups does not adopt a key that
-// was copied in with the archives, if a destroyed data key opens it. That data key may have been stolen.
+// needsNewKey reports whether no opened key may encrypt new files. A target without encrypted backups does not adopt a
+// key that was copied in with the archives, if a destroyed data key opens it. That data key may have been stolen.
 func (e *encryptedStore) needsNewKey(ctx context.Context, all map[keyID][]wrappedKey) (bool, error) {
 	opened, gone := e.copyOpened(), e.readInForce().Destructions
 	for id := range opened {
@@ -278,7 +278,7 @@ func (e *encryptedStore) needsNewKey(ctx context.Context, all map[keyID][]wrappe
 			return false, nil
 		}
 	}
-	sizes, err := listOutsideLog(ctx, e.listFiles)
+	sizes, err := listOutsideLog(ctx, e.listEncrypted)
 	return len(opened) == 0 || len(backupNames(sizes)) == 0, err
 }
 
