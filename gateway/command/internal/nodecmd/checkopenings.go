@@ -4,7 +4,9 @@ package nodecmd
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"time"
 
 	"gongji/adapters"
 	"gongji/crypto"
@@ -16,8 +18,11 @@ import (
 	"gongji/gateway/internal/support/finding"
 )
 
-// payersMax is how many accounts the check before an upgrade looks up.
-const payersMax = 64
+// The check before an upgrade looks up so many accounts, within this time.
+const (
+	payersMax    = 64
+	payersWithin = 2 * time.Minute
+)
 
 // CheckOpenings reports a core system that lacks the opening balances which the rules need. These are the initial rules
 // unless the state has been read. a may be nil.
@@ -29,9 +34,13 @@ func (c *Checker) CheckOpenings(ctx context.Context, system adapters.Core, a *ad
 	seen, today := fitness.Openings{Fields: fields, Account: a}, date.Of(c.p.Now())
 	var f finding.Finding
 	if c.state != nil {
-		// checkKeys reports keys that cannot be opened.
-		_ = c.withKeys(func(ring crypto.KeyKeeper) error { return c.lookUpPayers(ctx, system, ring, &seen) })
-		f = seen.JudgeBook(c.state.Rules, today)
+		err = c.withKeys(func(ring crypto.KeyKeeper) error { return c.lookUpPayers(ctx, system, ring, &seen) })
+		if f = seen.JudgeBook(c.state.Rules, today); err != nil && len(c.payers) > 0 {
+			f = finding.Fail("most payers in a sample cannot be looked up", "抽查的共济人多数无法查询").Fix(
+				"Correct any other failure first. The core system must return exactly one account for each payer, also "+
+					"for one without an opening balance. See docs/core-sql.md#look-up-a-person.",
+				"请先排除其他故障。核心系统须为每位共济人返回且只返回一个账户，没有年初余额的也是如此。见 docs/core-sql.md#look-up-a-person。")
+		}
 	} else {
 		initial, unread := c.ReadRules()
 		if unread != nil {
@@ -64,17 +73,21 @@ func (c *Checker) samplePayers(v ledger.View) error {
 	return nil
 }
 
-// lookUpPayers adds what the accounts of the sampled payers show. It skips an account that cannot be read or pay.
+var errFewAccounts = errors.New("nodecmd: most look-ups have failed")
+
+// lookUpPayers adds what the accounts of the sampled payers show. It skips a few that cannot be read.
 func (c *Checker) lookUpPayers(ctx context.Context, system adapters.Core, ring crypto.KeyRing, seen *fitness.Openings,
 ) error {
 	identities, err := vault.New(ring, nil, nil) // It only decrypts.
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, payersWithin)
 	defer cancel()
 	now := c.p.Now()
-	year, weight := c.state.BenefitYear(now), 0
+	year := c.state.BenefitYear(now)
+	var failures, weight int
+	var published []adapters.Account
 	ctx = adapters.WithYearStart(adapters.WithYear(ctx, year), c.state.BenefitYearStart(now))
 	for _, sealed := range c.payers {
 		who, failed := identities.Open(sealed)
@@ -86,13 +99,20 @@ func (c *Checker) lookUpPayers(ctx context.Context, system adapters.Core, ring c
 			a, failed = system.Person(ctx, ledger.CorePerson(who))
 		}
 		switch {
-		case failed != nil, policy.CheckPayer(policy.Scheme(a.Scheme), policy.InsuredStatus(a.Status)) != nil:
+		case failed != nil:
+			failures++
+		case policy.CheckPayer(policy.Scheme(a.Scheme), policy.InsuredStatus(a.Status)) != nil:
 		case a.InYear(year).Provisional:
 			seen.Account = &a
 		default:
-			weight += fitness.WeighOpening(a)
+			weight, published = weight+fitness.WeighOpening(a), append(published, a)
 		}
 	}
 	seen.AreOdd = weight > 0 && !slices.Contains(c.conf.Upgrade.Without, fitness.StepOpening)
+	seen.OmitsCredited = len(published) > 0 &&
+		!slices.ContainsFunc(published, func(a adapters.Account) bool { return !a.OmitsCredited })
+	if 2*failures > len(c.payers) {
+		return errFewAccounts
+	}
 	return nil
 }

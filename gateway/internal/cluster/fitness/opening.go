@@ -63,6 +63,9 @@ func (o Openings) JudgeBook(book policy.RuleBook, today date.Date) finding.Findi
 	}
 	for _, rules := range book.Versions() {
 		if f, from := o.Judge(&rules, today), rules.EffectiveFrom; from > today && f.Verdict != finding.Good {
+			if o.AreOdd { // That finding has its own way out.
+				return f
+			}
 			return f.Fix(
 				fmt.Sprintf("The later rules with effective_from %[1]s need these figures. Replace that version, or "+
 					"run gateway rules withdraw %[1]s. To keep it, see docs/core-sql.md#look-up-a-person.", from),
