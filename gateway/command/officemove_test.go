@@ -20,7 +20,7 @@ func TestStoredLoginDoesNotReachAnAddedCluster(t *testing.T) {
 	var logins atomic.Int64
 	other.ControlKey(kmsg.SASLAuthenticate.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
 		logins.Add(1)
-		return nil, nil, false
+		return nil, nil, false //nolint:nilnil // The broker then handles the request itself.
 	})
 	address := old.ListenAddrs()[0]
 	r.must(rememberLine + address + " --mechanism scram-sha-512 --user office --password-file @secret " +

@@ -44,9 +44,9 @@ func TestOldCopyIsRestoredOnlyToAChosenEnd(t *testing.T) {
 		return os.RemoveAll(elsewhere) == nil && os.CopyFS(elsewhere, os.DirFS(r.dir)) == nil
 	})
 	pay()
-	restore := func(want error, more ...string) string {
+	restore := func(want error, more ...string) {
 		r.loseAll()
-		return r.restoreNode(r.testNode, want, append([]string{"--from", elsewhere}, more...)...)
+		r.restoreNode(r.testNode, want, append([]string{"--from", elsewhere}, more...)...)
 	}
 	restore(nil, "--before", inside)
 	end := must(r.openTarget(r.dir).ReadMark(t.Context())).Index
