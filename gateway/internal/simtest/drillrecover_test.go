@@ -36,7 +36,7 @@ func (d *drill) recoverRegions(regions ...*region) error {
 			return err
 		}
 		if err := errors.Join(d.repeatStep("holds are attributed", func() error { return d.attributeHolds(r) }),
-			d.repeatAct(r, "/recovery/finish")); err != nil {
+			d.repeatStep("payouts are confirmed", r.confirmPayouts), d.repeatAct(r, "/recovery/finish")); err != nil {
 			return err
 		}
 	}

@@ -112,22 +112,19 @@ func (s *swarm) awaitPayoutDay(r *region, id string) error {
 	return s.passInto(currentDay().AddDays(2).Start())
 }
 
-// confirmPayouts resolves the alarm that holds back refunds after a restore. No step pays out during a lost interval.
-func (s *swarm) confirmPayouts(r *region) error {
-	return s.eventually(func() error {
-		var alarms admin.Work
-		err := r.askAnyAdmin(http.MethodGet, "/alarms", "", &alarms)
-		if alarms.Stale {
-			return fmt.Errorf("R-30 %s has no leader that can list its alarms", r.code)
+// confirmPayouts resolves the alarm that holds back refunds after a restore. Nobody pays out during a lost interval.
+func (r *region) confirmPayouts() error {
+	var alarms admin.Work
+	err := r.askAnyAdmin(http.MethodGet, "/alarms", "", &alarms)
+	if alarms.Stale {
+		return fmt.Errorf("R-30 %s has no leader that can list its alarms", r.code)
+	}
+	for _, a := range alarms.Items {
+		if a.State == ledger.AlarmPayoutsUnknown {
+			err = errors.Join(err, r.askAnyAdmin(http.MethodPost, "/alarms/"+a.State+"/"+a.ID+"/resolve", "", nil))
 		}
-		for _, a := range alarms.Items {
-			if a.State == ledger.AlarmPayoutsUnknown {
-				s.tell("%s has paid out nothing", r.code)
-				err = errors.Join(err, r.askAnyAdmin(http.MethodPost, "/alarms/"+a.State+"/"+a.ID+"/resolve", "", nil))
-			}
-		}
-		return err
-	})
+	}
+	return err
 }
 
 // settleDebt runs `gateway clearing settle` as soon as the debt exists.

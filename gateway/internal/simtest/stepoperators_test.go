@@ -230,7 +230,7 @@ func (s *swarm) recoverRegion(r *region) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(s.confirmPayouts(r), s.order(r, "/recovery/finish"))
+	return errors.Join(s.eventually(r.confirmPayouts), s.order(r, "/recovery/finish"))
 }
 
 // followReport does what `gateway recovery show` asks for, and returns an error until all sources are compared.
