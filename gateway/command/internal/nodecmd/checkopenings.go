@@ -4,12 +4,12 @@ package nodecmd
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"gongji/adapters"
 	"gongji/crypto"
+	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
@@ -73,8 +73,6 @@ func (c *Checker) samplePayers(v ledger.View) error {
 	return nil
 }
 
-var errFewAccounts = errors.New("nodecmd: most look-ups have failed")
-
 // lookUpPayers adds what the accounts of the sampled payers show. It skips a few that cannot be read.
 func (c *Checker) lookUpPayers(ctx context.Context, system adapters.Core, ring crypto.KeyRing, seen *fitness.Openings,
 ) error {
@@ -112,7 +110,7 @@ func (c *Checker) lookUpPayers(ctx context.Context, system adapters.Core, ring c
 	seen.OmitsCredited = len(published) > 0 &&
 		!slices.ContainsFunc(published, func(a adapters.Account) bool { return !a.OmitsCredited })
 	if 2*failures > len(c.payers) {
-		return errFewAccounts
+		return cli.RefuseWith("most look-ups have failed", "多数查询失败")
 	}
 	return nil
 }
