@@ -56,7 +56,7 @@ func NewChecker(p *cli.Program, conf config.Config, inForce *federation.Director
 	return &Checker{findingPrinter: findingPrinter{p: p}, conf: conf, directory: inForce}
 }
 
-// Run goes on after a failure, so that one run finds all. It changes no data, on the disk or at the brokers.
+// Run continues after a failure, so that it reports them all. It changes no data, on the disk or at the brokers.
 func (k *Check) Run(ctx context.Context, p *cli.Program) error {
 	conf, err := config.Load(k.Config)
 	c := NewChecker(p, conf, nil)

@@ -99,7 +99,7 @@ func (l *codeList) UnmarshalYAML(n *yaml.Node) error {
 	return n.Decode((*[]string)(l))
 }
 
-// sampleRules stands in place of the rules' file.
+// sampleRules is the value that selects the sample instead of a rules file.
 const sampleRules = "sample"
 
 // quotedValue matches a value in a message of the YAML decoder. It may be a person's.

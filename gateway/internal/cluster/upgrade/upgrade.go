@@ -166,7 +166,7 @@ func (u *Upgrader) chooseVersion(announced map[string]int) int {
 	return agreed
 }
 
-// isCoreReady judges anew each time, because a bill may have shown an account that the sample has missed.
+// isCoreReady checks again each time, because a bill may have shown an account that the sample has missed.
 func (u *Upgrader) isCoreReady() bool {
 	s := u.sample.Load()
 	return s != nil && !s.hasError && !s.hasFault && !u.HasCoreFault()
