@@ -133,7 +133,8 @@ func (u *Upgrader) proposePage(ctx context.Context, target int) {
 
 // isConverted reports whether no older record is left to convert.
 func isConverted(v ledger.View) (bool, error) {
-	for _, check := range []func() (bool, error){v.IsUpgraded, v.HasPremiumRegister, v.HasRoutineRecords} {
+	checks := []func() (bool, error){v.IsUpgraded, v.HasPremiumRegister, v.HasRoutineRecords, v.HasCurrentDebts}
+	for _, check := range checks {
 		if done, err := check(); !done || err != nil {
 			return false, err
 		}

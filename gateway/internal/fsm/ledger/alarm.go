@@ -68,6 +68,9 @@ const (
 // AlarmKey is the key of an AlarmRecord under state.KeyAlarm.
 func AlarmKey(what, id string) string { return alarmRecords + state.JoinKey(what, id) }
 
+// AlarmKindKey is the beginning of the AlarmKey of every alarm of one kind.
+func AlarmKindKey(what string) string { return alarmRecords + state.JoinKey(what) }
+
 // OpenKey is the key that lists an open alarm by the time at which it was raised.
 func (a *AlarmRecord) OpenKey() []byte {
 	raised := binary.BigEndian.AppendUint64(nil, uint64(a.Raised.UnixMicro())) //nolint:gosec // stamps are after 1970
@@ -86,7 +89,7 @@ func (v View) VisitAlarms(visit func(*AlarmRecord) bool) error {
 
 // VisitAlarmsOf is VisitAlarms for one kind.
 func (v View) VisitAlarmsOf(what string, visit func(*AlarmRecord) bool) error {
-	return state.Each(v.State, state.Key(state.KeyAlarm, alarmRecords+state.JoinKey(what)), visit)
+	return state.Each(v.State, state.Key(state.KeyAlarm, AlarmKindKey(what)), visit)
 }
 
 // VisitOpenAlarms visits the names of the open alarms, oldest first, until visit returns false. It reads no record.

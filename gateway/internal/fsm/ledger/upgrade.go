@@ -89,3 +89,13 @@ func (v View) HasRoutineRecords() (bool, error) {
 	f, err := state.Value[FormatRecord](v.State, state.KeyMeta, MetaRoutine)
 	return f.Done, err
 }
+
+// MetaDebts names the FormatRecord of the conversion of debts, which exists only while that is in progress. Its After
+// is the last key that was looked at, with its letter.
+const MetaDebts = "debts"
+
+// HasCurrentDebts reports whether no alarm about a failed refund waits for its conversion to FormatResults.
+func (v View) HasCurrentDebts() (bool, error) {
+	f, err := state.Read[FormatRecord](v.State, state.KeyMeta, MetaDebts)
+	return f == nil, err
+}

@@ -190,7 +190,7 @@ func (f *federation) awaitNewestFormat(region string) {
 					return errors.Join(err, fmt.Errorf("%s has format %d", m.id, format))
 				}
 				for i, isDone := range []func() (bool, error){
-					v.IsUpgraded, v.HasPremiumRegister, v.HasRoutineRecords, v.HasNewKeys,
+					v.IsUpgraded, v.HasPremiumRegister, v.HasRoutineRecords, v.HasNewKeys, v.HasCurrentDebts,
 				} {
 					if done, err := isDone(); !done || err != nil {
 						return errors.Join(err, fmt.Errorf("%s has not finished conversion %d", m.id, i))

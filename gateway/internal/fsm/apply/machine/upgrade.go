@@ -40,7 +40,7 @@ func upgradeFormat(x *journal.Tx, _ time.Time, c *ledger.Upgrade) state.Outcome 
 		return state.Refuse(code.InvalidRequest)
 	}
 	if f.Done && f.Format >= c.Format {
-		return state.Outcome{Replay: convertForRoutine(x) && visit.RegisterOldPremiums(x) && convertKeys(x)}
+		return state.Outcome{Replay: convertForRoutine(x) && visit.RegisterOldPremiums(x) && convertKeys(x) && convertDebts(x)}
 	}
 	prepareFormats(x, f.Format, c.Format)
 	f.Format = max(f.Format, c.Format)
@@ -60,7 +60,8 @@ func upgradeFormat(x *journal.Tx, _ time.Time, c *ledger.Upgrade) state.Outcome 
 		f.Done = len(keys) < ledger.PageMax && closing.CountOldMovements(x)
 	}
 	x.Store(state.KeyMeta, ledger.MetaFormat, &f)
-	return state.Outcome{Replay: convertForRoutine(x) && visit.RegisterOldPremiums(x) && f.Done && convertKeys(x)}
+	isDone := convertForRoutine(x) && visit.RegisterOldPremiums(x) && f.Done && convertKeys(x) && convertDebts(x)
+	return state.Outcome{Replay: isDone}
 }
 
 // prepareFormats runs the first step of each format that an upgrade reaches.
@@ -83,10 +84,26 @@ func prepareFormats(x *journal.Tx, from, to int) {
 		payer.ChangeCoreLoss(x, func(loss *ledger.CoreLoss) { loss.Changed = x.Now })
 	}
 	if reaches(ledger.FormatResults) {
-		payer.ConvertDebts(x)
+		x.Store(state.KeyMeta, ledger.MetaDebts, &ledger.FormatRecord{Format: ledger.FormatResults})
 		payer.ReportLostPayouts(x)
 		people.EndInterimShares(x)
 	}
+}
+
+// convertDebts looks at no more than PageMax alarms about failed refunds, and reports whether none is left.
+func convertDebts(x *journal.Tx) bool {
+	f := state.Load[ledger.FormatRecord](x.State, state.KeyMeta, ledger.MetaDebts)
+	if f == nil {
+		return true
+	}
+	alarms := keysUnder(state.KeyAlarm, ledger.AlarmKindKey(ledger.AlarmRefundFailed), payer.ConvertDebt)
+	alarms.lo = max(alarms.lo, f.After+"\x00")
+	if convertRange(x, alarms, ledger.PageMax, f) == ledger.PageMax {
+		x.Store(state.KeyMeta, ledger.MetaDebts, f)
+		return false
+	}
+	x.Remove(state.KeyMeta, ledger.MetaDebts)
+	return true
 }
 
 // convertResult converts what a request has made or changed. A second time it changes nothing.

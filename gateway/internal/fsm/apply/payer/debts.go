@@ -132,23 +132,22 @@ func UpdateRefundAlarms(x *journal.Tx, p *ledger.PaymentRecord) {
 	}
 }
 
-// ConvertDebts updates the alarms about failed refunds at the upgrade. Before format 17, a refund lowered none of them.
-func ConvertDebts(x *journal.Tx) {
-	var ids []string
-	x.Fail(x.View().VisitAlarmsOf(ledger.AlarmRefundFailed, func(a *ledger.AlarmRecord) bool {
-		ids = append(ids, PaymentOfDebt(a.ID))
-		return true
-	}))
-	for _, id := range slices.Compact(ids) {
-		p := x.Payments.Get(id)
-		if p == nil {
-			continue
-		}
-		if a := x.FindAlarm(ledger.AlarmPremiumOwed, id); a != nil && a.IsOpen() && len(listRefundAlarms(x, p)) == 0 {
-			x.RaiseMoneyAlarm(ledger.AlarmRefundFailed, id, "", p.Unreturned()) // Only this alarm allows a payout.
-		}
-		UpdateRefundAlarms(x, p)
+// ConvertDebt updates the alarms of a payment at the upgrade, given the key of one about a failed refund. Before format
+// 17, a refund lowered none of them. A second time it changes nothing.
+func ConvertDebt(x *journal.Tx, key string) {
+	failed := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, key)
+	if failed == nil {
+		return
 	}
+	id := PaymentOfDebt(failed.ID)
+	p := x.Payments.Get(id)
+	if p == nil {
+		return
+	}
+	if a := x.FindAlarm(ledger.AlarmPremiumOwed, id); a != nil && a.IsOpen() && len(listRefundAlarms(x, p)) == 0 {
+		x.RaiseMoneyAlarm(ledger.AlarmRefundFailed, id, "", p.Unreturned()) // Only this alarm allows a payout.
+	}
+	UpdateRefundAlarms(x, p)
 }
 
 // hasAlarm reports whether a failed refund is listed or settled. Before format 17, one operator could dismiss it.

@@ -21,6 +21,12 @@ const payoutWaitDays = 2
 // SettleDebt records that the money of one of ledger.DebtAlarms was paid in another way, or written off. p is the
 // debt's payment, or nil if another region has it.
 func SettleDebt(x *journal.Tx, p *ledger.PaymentRecord, c *ledger.SettleIrregular) state.Outcome {
+	isCurrent, err := x.View().HasCurrentDebts()
+	if x.Fail(err); !isCurrent {
+		return journal.RefuseState(
+			"The upgrade is still updating the amounts of debts. Pay nothing until it has ended.",
+			"升级仍在更新欠款金额。结束之前请勿付款。")
+	}
 	if c.End == ledger.EndPaid {
 		if out := checkPayout(x, p, &c.Item); out.Code != "" {
 			return out
