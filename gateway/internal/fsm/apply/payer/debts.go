@@ -117,10 +117,9 @@ func listOwed(x *journal.Tx, p *ledger.PaymentRecord) map[string]money.Amount {
 // UpdateRefundAlarms makes a payment's alarms agree with listOwed. A reversal that has failed gets an alarm, and is
 // settled when nothing is owed any more.
 func UpdateRefundAlarms(x *journal.Tx, p *ledger.PaymentRecord) {
-	hasFailed := p.Reversal != nil && p.ReversalStep() == payment.ReversalFailed
+	hasFailed := hasFailedReversal(p)
 	if hasFailed && !hasAlarm(x, p.ID) && !hasAlarm(x, p.Reversal.RefundID) {
-		x.Remove(state.KeyAlarm, ledger.AlarmKey(ledger.AlarmRefundFailed, p.ID)) // so that it opens with any amount
-		x.RaiseMoneyAlarm(ledger.AlarmRefundFailed, p.ID, "", p.Unreturned())
+		raiseUnreturned(x, p)
 	}
 	owed := listOwed(x, p)
 	for _, a := range listRefundAlarms(x, p) {
@@ -130,6 +129,16 @@ func UpdateRefundAlarms(x *journal.Tx, p *ledger.PaymentRecord) {
 		p.Reversal.IsSettled = true
 		x.Payments.Put(p.ID, p)
 	}
+}
+
+func hasFailedReversal(p *ledger.PaymentRecord) bool {
+	return p.Reversal != nil && p.ReversalStep() == payment.ReversalFailed
+}
+
+// raiseUnreturned opens the alarm that stands for all that a payment has not returned.
+func raiseUnreturned(x *journal.Tx, p *ledger.PaymentRecord) {
+	x.Remove(state.KeyAlarm, ledger.AlarmKey(ledger.AlarmRefundFailed, p.ID)) // so that it opens with any amount
+	x.RaiseMoneyAlarm(ledger.AlarmRefundFailed, p.ID, "", p.Unreturned())
 }
 
 // ConvertDebt updates the alarms of a payment at the upgrade, given the key of one about a failed refund. Before format
@@ -146,6 +155,9 @@ func ConvertDebt(x *journal.Tx, key string) {
 	}
 	if a := x.FindAlarm(ledger.AlarmPremiumOwed, id); a != nil && a.IsOpen() && len(listRefundAlarms(x, p)) == 0 {
 		x.RaiseMoneyAlarm(ledger.AlarmRefundFailed, id, "", p.Unreturned()) // Only this alarm allows a payout.
+	}
+	if hasFailedReversal(p) && len(listOwed(x, p)) == 0 {
+		raiseUnreturned(x, p) // No debt has been settled yet, whatever an operator has given as the reason.
 	}
 	UpdateRefundAlarms(x, p)
 }
