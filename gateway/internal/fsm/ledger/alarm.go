@@ -61,15 +61,12 @@ func visitRecord[T any](visit func(*T) bool, find func(id string) (*T, error), i
 
 // The keys under state.KeyAlarm.
 const (
-	alarmRecords = "a" // what, id → AlarmRecord
-	alarmsOpen   = "o" // time when it was raised, what, id → nothing
+	PartAlarm  = "a" // what, id → AlarmRecord
+	alarmsOpen = "o" // time when it was raised, what, id → nothing
 )
 
 // AlarmKey is the key of an AlarmRecord under state.KeyAlarm.
-func AlarmKey(what, id string) string { return alarmRecords + state.JoinKey(what, id) }
-
-// AlarmKindKey is the beginning of the AlarmKey of every alarm of one kind.
-func AlarmKindKey(what string) string { return alarmRecords + state.JoinKey(what) }
+func AlarmKey(what, id string) string { return PartAlarm + state.JoinKey(what, id) }
 
 // OpenKey is the key that lists an open alarm by the time at which it was raised.
 func (a *AlarmRecord) OpenKey() []byte {
@@ -84,12 +81,12 @@ func (v View) Alarm(what, id string) (*AlarmRecord, error) {
 
 // VisitAlarms visits all money alarms, open or resolved, until visit returns false.
 func (v View) VisitAlarms(visit func(*AlarmRecord) bool) error {
-	return state.Each(v.State, state.Key(state.KeyAlarm, alarmRecords), visit)
+	return state.Each(v.State, state.Key(state.KeyAlarm, PartAlarm), visit)
 }
 
 // VisitAlarmsOf is VisitAlarms for one kind.
 func (v View) VisitAlarmsOf(what string, visit func(*AlarmRecord) bool) error {
-	return state.Each(v.State, state.Key(state.KeyAlarm, AlarmKindKey(what)), visit)
+	return state.Each(v.State, state.Key(state.KeyAlarm, PartAlarm+state.JoinKey(what)), visit)
 }
 
 // VisitOpenAlarms visits the names of the open alarms, oldest first, until visit returns false. It reads no record.

@@ -30,7 +30,8 @@ func TestDebtsAreConvertedInPages(t *testing.T) {
 			k.t.Fatal("200.00 is paid out for a debt of 50.00")
 		}
 		ask := func(context.Context) map[string]int { return map[string]int{"node": ledger.FormatNewest} }
-		if err := upgrade.New(upgrade.Deps{Log: r.Log, Ledger: r.Ledger, Ask: ask, Logger: r.Logger()}).Run(ctx); err != nil {
+		upgrader := upgrade.New(upgrade.Deps{Log: r.Log, Ledger: r.Ledger, Ask: ask, Logger: r.Logger()})
+		if err := upgrader.Run(ctx); err != nil {
 			k.t.Fatal(err)
 		}
 		plan, err := r.Exchange.Clearer().PlanSettlement(ctx, refund.ID(id, 1), ledger.EndPaid, "2000-17")

@@ -40,7 +40,8 @@ func upgradeFormat(x *journal.Tx, _ time.Time, c *ledger.Upgrade) state.Outcome 
 		return state.Refuse(code.InvalidRequest)
 	}
 	if f.Done && f.Format >= c.Format {
-		return state.Outcome{Replay: convertForRoutine(x) && visit.RegisterOldPremiums(x) && convertKeys(x) && convertDebts(x)}
+		isDone := convertForRoutine(x) && visit.RegisterOldPremiums(x) && convertKeys(x) && convertDebts(x)
+		return state.Outcome{Replay: isDone}
 	}
 	prepareFormats(x, f.Format, c.Format)
 	f.Format = max(f.Format, c.Format)
@@ -96,7 +97,7 @@ func convertDebts(x *journal.Tx) bool {
 	if f == nil {
 		return true
 	}
-	alarms := keysUnder(state.KeyAlarm, ledger.AlarmKindKey(ledger.AlarmRefundFailed), payer.ConvertDebt)
+	alarms := keysUnder(state.KeyAlarm, ledger.PartAlarm+state.JoinKey(ledger.AlarmRefundFailed), payer.ConvertDebt)
 	alarms.lo = max(alarms.lo, f.After+"\x00")
 	if convertRange(x, alarms, ledger.PageMax, f) == ledger.PageMax {
 		x.Store(state.KeyMeta, ledger.MetaDebts, f)

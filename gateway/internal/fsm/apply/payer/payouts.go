@@ -22,7 +22,8 @@ const payoutWaitDays = 2
 // debt's payment, or nil if another region has it.
 func SettleDebt(x *journal.Tx, p *ledger.PaymentRecord, c *ledger.SettleIrregular) state.Outcome {
 	isCurrent, err := x.View().HasCurrentDebts()
-	if x.Fail(err); !isCurrent {
+	x.Fail(err)
+	if !isCurrent {
 		return journal.RefuseState(
 			"The upgrade is still updating the amounts of debts. Pay nothing until it has ended.",
 			"升级仍在更新欠款金额。结束之前请勿付款。")
