@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"testing"
 	"time"
 
@@ -176,7 +177,8 @@ func TestRestoreFromElsewhereIsComparedWithTheTarget(t *testing.T) {
 		return r.restoreNode(r.testNode, want, more...)
 	}
 	restore(backup.ErrOutdated, "--from", elsewhere)
-	chosen := restore(nil, "--from", elsewhere, "--name", must(r.openTarget(elsewhere).List(t.Context()))[0])
+	m := must(r.openTarget(elsewhere).Find(t.Context(), ""))
+	chosen := restore(nil, "--from", elsewhere, "--name", m.Name, "--index", strconv.FormatUint(m.Index, 10))
 	for _, text := range []string{restore(nil), chosen} {
 		shown := regexp.MustCompile(`Its time .*: (\S+Z)`).FindStringSubmatch(text)
 		if len(shown) == 0 || must(time.Parse(time.RFC3339, shown[1])).Before(began) {
