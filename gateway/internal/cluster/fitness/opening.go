@@ -17,6 +17,8 @@ import (
 // StepOpening is the step of the findings of Openings.
 const StepOpening = "opening"
 
+const oddOpenings = "most opening balances are below a tenth or above ten times the current balance"
+
 // Openings is what is known about a core system's opening balances. The zero value has no fault.
 type Openings struct {
 	Fields  []string          // that the core system returns for an account, if the adapter knows them
@@ -63,7 +65,7 @@ func (o Openings) JudgeBook(book policy.RuleBook, today date.Date) finding.Findi
 	}
 	for _, rules := range book.Versions() {
 		if f, from := o.Judge(&rules, today), rules.EffectiveFrom; from > today && f.Verdict != finding.Good {
-			if o.AreOdd { // That finding has its own way out.
+			if f.EN == oddOpenings { // That finding has its own way out.
 				return f
 			}
 			return f.Fix(
@@ -96,8 +98,7 @@ func (o Openings) Judge(rules *policy.Rules, day date.Date) finding.Finding {
 	case rules.CarriedOver && (o.OmitsCredited || lacks("credited")):
 		return finding.Fail("the core system does not return this year's credits", "核心系统未返回本年度的划入金额").Fix(en, zh)
 	case o.AreOdd:
-		return finding.Fail("most opening balances are below a tenth or above ten times the current balance",
-			"多数年初余额不足当前余额的十分之一或超过其十倍").Fix(
+		return finding.Fail(oddOpenings, "多数年初余额不足当前余额的十分之一或超过其十倍").Fix(
 			"Fill the column of opening balances, and check its conversion between yuan and fen, before a node starts "+
 				"with that query. If the figures are right, set upgrade: {without: [opening]} on every node.",
 			"请在节点使用该查询启动之前填入年初余额，并检查元和分的换算。如果数据无误，请在每个节点上设置 upgrade: {without: [opening]}。")
