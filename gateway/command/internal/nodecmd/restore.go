@@ -184,7 +184,6 @@ func (r *Restore) compareWithTargets(ctx context.Context, p *cli.Program, c conf
 	if r.Practice || r.From == nil {
 		return nil
 	}
-	isNamed := r.Name != "" && r.Before == "" // applyBefore sets the name too
 	for _, t := range append([]backups.Former{{Address: c.Backup.Target, S3File: c.Backup.S3File}}, r.former...) {
 		if t.Address == "" || t.Address == *r.From {
 			continue
@@ -195,7 +194,7 @@ func (r *Restore) compareWithTargets(ctx context.Context, p *cli.Program, c conf
 			continue
 		}
 		other.UseKeys(chooseBackupKeys(p, c))
-		err = log.CompareWith(ctx, other, isNamed)
+		err = log.CompareWith(ctx, other)
 		if errors.Is(err, backups.ErrNotOfTarget) && t.Address != c.Backup.Target { // The region has lost that place.
 			m.WarnNotCompared(err)
 		} else if err != nil {

@@ -24,9 +24,9 @@ var ErrNotOfTarget = bilingual.Errorf(
 var ErrOutdated = bilingual.Errorf("backup.target has newer data", "backup.target 的备份更新")
 
 // CompareWith requires this log to reach as far as a target of the region. Only reading the entries shows where they
-// end, so Entries returns ErrOutdated if there are any. A backup that an operator has named only gets a warning, and
-// so does a target that is empty or unreachable. Errors: ErrNotOfTarget, ErrOutdated.
-func (l *ShippedLog) CompareWith(ctx context.Context, configured *Target, isNamed bool) error {
+// end, so Entries returns ErrOutdated if there are any. A last entry that an operator has chosen only gets a warning,
+// and so does a target that is empty or unreachable. Errors: ErrNotOfTarget, ErrOutdated.
+func (l *ShippedLog) CompareWith(ctx context.Context, configured *Target) error {
 	ctx, cancel := context.WithTimeout(ctx, compareWithin)
 	defer cancel()
 	g, err := configured.Generation(ctx)
@@ -42,7 +42,7 @@ func (l *ShippedLog) CompareWith(ctx context.Context, configured *Target, isName
 	if err != nil {
 		l.m.WarnNotCompared(err)
 	}
-	l.others, l.isNamed = append(l.others, theirs), isNamed
+	l.others = append(l.others, theirs)
 	if l.Entries(ctx) != nil {
 		return nil
 	}
@@ -90,7 +90,7 @@ func (l *ShippedLog) checkEnd() error {
 		newer := bilingual.Format(
 			"%s reaches entry %d of generation %d, but this restore reaches only entry %d of generation %d",
 			"%[1]s 可恢复到第 %[3]d 代第 %[2]d 条，本次仅到第 %[5]d 代第 %[4]d 条", t.address, t.index, t.generation, own, m.Generation)
-		if isChosen := l.isNamed || own == l.asked; !isChosen && m.Version != 0 { // A bare snapshot cannot be named.
+		if own != l.asked && m.Version != 0 { // A bare snapshot cannot be named.
 			return bilingual.Errorf("%w: %s. Restore from there. If its log has a gap, first copy the missing segments "+
 				"into it. To give up the newer data instead, add --name %s --index %d, and omit any --before",
 				"%[2]s。请从该位置恢复；如其日志有缺口，请先把缺失的日志段复制进去。"+

@@ -22,7 +22,7 @@ func (s *site) restoreBeside(configured *site) (uint64, error) {
 	log, err := s.OpenLog(ctx, m, 0, s.incomplete)
 	must(s.t, err)
 	err = s.Restore(ctx, m, config.Config{Region: string(region)}, func(string) error {
-		failed := log.CompareWith(ctx, configured.Target, false)
+		failed := log.CompareWith(ctx, configured.Target)
 		if entries := log.Entries(ctx); failed == nil && entries != nil {
 			for _, failed = range entries { // An error is the last value.
 			}

@@ -179,10 +179,9 @@ type ShippedLog struct {
 	incomplete bool
 
 	// For checkEnd.
-	others  []targetEnd
-	asked   uint64 // the index that OpenLog was given
-	isNamed bool   // An operator has named the backup.
-	isCut   bool   // EndsBefore has ended the log.
+	others []targetEnd
+	asked  uint64 // the index that OpenLog was given
+	isCut  bool   // EndsBefore has ended the log.
 
 	seed  maphash.Seed
 	known map[uint64]uint64 // hashes of the entries that a later segment may have too
