@@ -81,14 +81,17 @@ func (t *Target) CheckSeparate(o *Target) error {
 	shared := t.dir != "" && o.dir != "" && (IsInside(t.dir, o.dir) || IsInside(o.dir, t.dir))
 	if first, ok := t.raw.(*bucket); ok {
 		second, both := o.raw.(*bucket)
-		shared = both && first.name == second.name &&
-			strings.EqualFold(first.client.Get().EndpointURL().Host, second.client.Get().EndpointURL().Host)
+		shared = both && first.isSameBucket(second)
 	}
 	if shared {
 		return bilingual.Errorf("%s and %s are the same store: change backup.second_target",
 			"两个备份位置实为同一处：请修改 backup.second_target", t.address, o.address)
 	}
 	return nil
+}
+
+func (b *bucket) isSameBucket(o *bucket) bool {
+	return b.name == o.name && strings.EqualFold(b.client.Get().EndpointURL().Host, o.client.Get().EndpointURL().Host)
 }
 
 // identify reads the archive that write produces. It returns what is wrong with the archive, and the error of write.

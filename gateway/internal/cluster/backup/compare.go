@@ -29,6 +29,12 @@ var ErrOutdated = bilingual.Errorf("backup.target has newer data", "backup.targe
 func (l *ShippedLog) CompareWith(ctx context.Context, configured *Target) error {
 	ctx, cancel := context.WithTimeout(ctx, compareWithin)
 	defer cancel()
+	// A mount may hang. The next call then reports it.
+	if isSource, _ := callDetached(ctx, configured, func() (bool, error) {
+		return configured.isSame(l.target), nil
+	}); isSource {
+		return nil
+	}
 	g, err := configured.Generation(ctx)
 	if l.m.History != "" && g.History != "" && g.History != l.m.History {
 		return fmt.Errorf("%s: %w", configured.address, ErrNotOfTarget)
@@ -47,6 +53,15 @@ func (l *ShippedLog) CompareWith(ctx context.Context, configured *Target) error 
 		return nil
 	}
 	return l.checkEnd()
+}
+
+// isSame reports whether two targets are one place, however their addresses are spelled.
+func (t *Target) isSame(o *Target) bool {
+	first, ok := t.raw.(*bucket)
+	if second, both := o.raw.(*bucket); ok || both {
+		return ok && both && first.isSameBucket(second) && first.prefix == second.prefix
+	}
+	return IsInside(t.dir, o.dir) && IsInside(o.dir, t.dir)
 }
 
 // targetEnd is the last entry that a target has, even after a gap.
