@@ -181,11 +181,11 @@ func (r *Restore) fillNode(p *cli.Program, c config.Config, dir string, entries 
 func (r *Restore) compareWithTargets(ctx context.Context, p *cli.Program, c config.Config, m *backups.Manifest,
 	log *backups.ShippedLog,
 ) error {
-	if r.Practice || r.From == nil {
+	if r.Practice || r.From == nil && r.S3File == "" {
 		return nil
 	}
 	for _, t := range append([]backups.Former{{Address: c.Backup.Target, S3File: c.Backup.S3File}}, r.former...) {
-		if t.Address == "" || t.Address == *r.From {
+		if t.Address == "" {
 			continue
 		}
 		other, err := BackupStore{t.S3File}.OpenTarget(p, t.Address)
