@@ -231,7 +231,11 @@ func (p *testNode) start() {
 		})
 	}
 	p.listener = nil
-	p.deps.Listen = func(string, string) (net.Listener, error) { return l, nil }
+	var isTaken atomic.Bool
+	p.deps.Listen = func(string, string) (net.Listener, error) {
+		isTaken.Store(true)
+		return l, nil
+	}
 	deps := p.deps
 	deps.SelfTested = selfTested.Swap(true)
 	var err error
@@ -252,6 +256,9 @@ func (p *testNode) start() {
 	p.stop = sync.OnceFunc(func() {
 		cancel()
 		<-done
+		if !isTaken.Load() { // The node was stopped before it listened.
+			_ = l.Close()
+		}
 	})
 	p.f.t.Cleanup(p.stop)
 }
