@@ -240,7 +240,8 @@ func TestRestoreSparesAnUnreachableRegion(t *testing.T) {
 		y.approve(n, port, own...)
 		return n
 	}
-	outdated := "--name " + must(must(backup.Open(y.dir+"/copy", "", backup.Deps{})).List(t.Context()))[0]
+	name := must(must(backup.Open(y.dir+"/copy", "", backup.Deps{})).List(t.Context()))[0]
+	outdated := fmt.Sprintf("--name %s --index %d", name, backup.ParseName(name).Index)
 	y.awaitStatus(restore("copy", outdated), "of-copy", "the old nodes may be running")
 
 	port = freeport.Base(t) // A copy that becomes the new target proves nothing about the old nodes either.
