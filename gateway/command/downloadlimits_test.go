@@ -140,8 +140,13 @@ func TestCutListsFail(t *testing.T) {
 		t.Errorf("the file has %d lines", n)
 	}
 	cut := func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(`{"partial":true,"more":true}`)) }
+	archived := func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(`{"archived":7}`)) }
+	if r := runExport(t, search, archived); !strings.Contains(r.said, "--from 8") {
+		t.Errorf("a search of archived lines does not name the fix: %s", r.said)
+	}
 	for line, node := range map[string]http.HandlerFunc{
 		search + " -o json": pages, search: cut, search + " --out @out": cut,
+		"audit export --person chen": archived, "audit export --person chen --out @out": archived,
 		"holds in-doubt": cut, "holds in-doubt -o json": cut,
 	} {
 		if r := runExport(t, line, node); command.Status(r.err) != command.StatusDoubtful || len(r.files) > 0 {

@@ -62,14 +62,10 @@ func (e *auditExport) Run(ctx context.Context, p *cli.Program) error {
 	summary, err := e.Download(ctx, p, "/admin/v1/audit/log?from="+strconv.FormatUint(e.From, 10), e.Out)
 	var first uint64
 	if _, _ = fmt.Sscanf(summary, "lines %d", &first); err == nil && first > e.From {
-		warnOfArchives(p, first-1)
+		p.Warn("lines up to %d are archived and were left out: read the archive folder with gateway audit "+
+			"show / 第 %[1]d 条及以前的记录已归档，未包含在内，请用 gateway audit show 查看归档文件夹\n", first-1)
 	}
 	return err
-}
-
-func warnOfArchives(p *cli.Program, last uint64) {
-	p.Warn("lines up to %d are archived and were left out: read the archive folder with gateway audit "+
-		"show / 第 %[1]d 条及以前的记录已归档，未包含在内，请用 gateway audit show 查看归档文件夹\n", last)
 }
 
 // search passes each page to take until that returns false. It returns what the pages say about the whole search.
@@ -86,14 +82,24 @@ func (e *auditExport) search(
 		all.Next, all.Archived, all.Partial = page.Next, max(all.Archived, page.Archived), all.Partial || page.Partial
 		wanted = take(page.Lines)
 	}
-	if all.Archived != 0 {
-		warnOfArchives(p, all.Archived)
-	}
 	return all, nil
 }
 
-var errPartial = cli.DoubtErrorf("this person may have more payments than were searched: find them with gateway " +
-	"payment find, and then use --payment / 该参保人可能还有未检索的支付，请用 gateway payment find 查找后以 --payment 检索")
+// checkComplete returns an error if a search has left out lines that may match.
+func checkComplete(all admin.AuditLines) error {
+	switch {
+	case all.Next != 0:
+		return cli.DoubtErrorf("the output is incomplete: continue with --from %d / 记录未完，请用 --from %[1]d 继续", all.Next)
+	case all.Archived != 0:
+		return cli.DoubtErrorf("archived lines may match too: read the archive folder with gateway audit show, and "+
+			"search the rest with --from %d / 已归档的记录也可能匹配：请用 gateway audit show 查看归档文件夹，"+
+			"并用 --from %[1]d 检索其余记录", all.Archived+1)
+	case all.Partial:
+		return cli.DoubtErrorf("this person may have more payments than were searched: find them with gateway " +
+			"payment find, and then use --payment / 该参保人可能还有未检索的支付，请用 gateway payment find 查找后以 --payment 检索")
+	}
+	return nil
+}
 
 func (e *auditExport) writeSelection(ctx context.Context, p *cli.Program, file io.Writer) error {
 	var failed error
@@ -103,10 +109,7 @@ func (e *auditExport) writeSelection(ctx context.Context, p *cli.Program, file i
 		}
 		return failed == nil
 	})
-	if all.Partial {
-		err = cmp.Or(err, errPartial)
-	}
-	return cmp.Or(failed, err)
+	return cmp.Or(failed, err, checkComplete(all))
 }
 
 func (e *auditExport) printSelection(ctx context.Context, p *cli.Program) error {
@@ -118,12 +121,8 @@ func (e *auditExport) printSelection(ctx context.Context, p *cli.Program) error 
 	if err != nil {
 		return err
 	}
-	if all.Lines = lines; all.Next != 0 {
-		err = cli.DoubtErrorf("the output is incomplete: continue with --from %d / 记录未完，请用 --from %[1]d 继续", all.Next)
-	} else if all.Partial {
-		err = errPartial
-	}
-	return cmp.Or(e.printLines(p, all), err)
+	all.Lines = lines
+	return cmp.Or(e.printLines(p, all), checkComplete(all))
 }
 
 func (e *auditExport) printLines(p *cli.Program, all admin.AuditLines) error {
