@@ -59,20 +59,20 @@ func BenchmarkImportOfGrants(b *testing.B) {
 
 // writeOldSystem returns the files of people by region, and the file of bindings.
 func writeOldSystem(payers int) (map[string]string, string) {
-	const header = "name,id_number,scheme,status,balance\n"
+	const header = "name,id_number,scheme,status,balance,year_opening\n"
 	var beijing, shanghai, grants strings.Builder
 	grants.WriteString("payer_name,payer_id_number,beneficiary_name,beneficiary_id_number,beneficiary_region,relation," +
 		"consent_reference,valid_from,annual_limit,used_year,wallet_left,resident_mandate,resident_paid_year\n")
 	for i := range payers {
 		born := time.Date(1970, 1, 1+i/1000, 0, 0, 0, 0, time.UTC).Format("20060102")
 		payer := topology.IdentityNumber("110228", born, i)
-		fmt.Fprintf(&beijing, "测试甲,%s,310,1,5000.00\n", payer)
+		fmt.Fprintf(&beijing, "测试甲,%s,310,1,5000.00,5000.00\n", payer)
 		for at, home := range []struct {
 			district, region string
 			people           *strings.Builder
 		}{{"110229", "110000", &beijing}, {"310230", "310000", &shanghai}} {
 			kin, wallet, mandate := topology.IdentityNumber(home.district, born, i), "", ","
-			fmt.Fprintf(home.people, "测试乙,%s,390,1,\n", kin)
+			fmt.Fprintf(home.people, "测试乙,%s,390,1,,\n", kin)
 			if i%2 == at {
 				wallet = "300.00"
 			}

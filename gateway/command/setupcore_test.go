@@ -164,3 +164,25 @@ func TestSetupKeepsNoSample(t *testing.T) {
 		t.Errorf("the node's files or output have %s", found)
 	}
 }
+
+// TestCreateNeedsOpeningBalancesOfPeople (R-47): the embedded store takes no balance as the opening balance, unless the
+// rules have no annual share.
+func TestCreateNeedsOpeningBalancesOfPeople(t *testing.T) {
+	t.Parallel()
+	const (
+		create = "region create @region.yaml --dir @n1"
+		list   = "name,id_number,scheme,status,balance,year_opening\n刘洋,110105198506140019,310,1,6000.00,"
+	)
+	f := newFounding(t)
+	rules, _ := f.describeRealRegion()
+	f.write("rules.yaml", rules)
+	f.write("region.yaml", strings.Replace(f.read("region.yaml"), "rules: sample", "rules: rules.yaml", 1)+
+		"people: list.csv\n")
+	f.write("list.csv", list)
+	f.mustRefuse(create, `opening balance of each new account \(rows 2\): fill the column year_opening`)
+	f.write("list.csv", list+"1000.00")
+	f.must(create)
+	f.write("list.csv", list)
+	f.write("rules.yaml", regexp.MustCompile(`(?m)^ *annual_share:.*\n`).ReplaceAllString(rules, ""))
+	f.must(create)
+}

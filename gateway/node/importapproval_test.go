@@ -89,7 +89,27 @@ func (d *importDesk) findImportLines(list string) int {
 }
 
 func listPerson(p config.Person) string {
-	return fmt.Sprintf("name,id_number,scheme,status,balance\n%s,%s,310,1,%s\n", p.Name, p.IDNumber, p.Balance)
+	const head = "name,id_number,scheme,status,balance,year_opening\n"
+	return head + fmt.Sprintf("%s,%s,310,1,%s,%[3]s\n", p.Name, p.IDNumber, p.Balance)
+}
+
+// TestNewAccountNeedsItsOpeningBalance: under an annual share, a balance from June would give too high a quota.
+// An account that the region has, or one without money, needs no figure.
+func TestNewAccountNeedsItsOpeningBalance(t *testing.T) {
+	t.Parallel()
+	known, rich, empty := newInsured(shanghai, 10, "郑一", "1000.00"), newInsured(shanghai, 11, "郑二", "6000.00"),
+		newInsured(shanghai, 12, "郑三", "0.00")
+	d := newImportDesk(t, known)
+	list := "name,id_number,scheme,status,balance,year_opening"
+	for _, p := range []config.Person{known, empty, rich} {
+		list += fmt.Sprintf("\n%s,%s,310,1,%s,", p.Name, p.IDNumber, p.Balance)
+	}
+	d.run("people import FILE", list, command.ErrRefused, "total balance")
+	if d.hasAccount(rich) || d.hasAccount(empty) {
+		t.Error("a part of a rejected list was imported")
+	}
+	d.approvePrinted(d.run("people import FILE", list+"1000.00", command.ErrWaits, "waits"))
+	d.run("people import FILE", list+"1000.00", nil, "imported 3 persons")
 }
 
 func findListDigest(out string) string {

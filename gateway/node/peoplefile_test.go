@@ -32,10 +32,10 @@ func TestPeopleImport(t *testing.T) {
 	until(t, "the account is there", func() bool { return strings.Contains(books(), known.IDNumber) })
 	send := func(name, want string, refused bool) {
 		t.Helper()
-		text, err := simplifiedchinese.GBK.NewEncoder().String("姓名,证件号码,险种,参保状态,账户余额\r\n" +
-			name + "," + known.IDNumber + ",职工医保,正常,999\r\n" +
-			"买买提·吐尔逊," + first.IDNumber + ",职工医保,正常,\"4,084.10\"\r\n" +
-			"陈二," + second.IDNumber + ",居民医保,暂停,\r\n")
+		text, err := simplifiedchinese.GBK.NewEncoder().String("姓名,证件号码,险种,参保状态,账户余额,年初余额\r\n" +
+			name + "," + known.IDNumber + ",职工医保,正常,999,\r\n" +
+			"买买提·吐尔逊," + first.IDNumber + ",职工医保,正常,\"4,084.10\",3000\r\n" +
+			"陈二," + second.IDNumber + ",居民医保,暂停,,\r\n")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -32,7 +32,7 @@ func (f *federation) changeAccountTable() {
 	t := f.t
 	change := func(sql string) { must(t, pgtest.Exec(t.Context(), f.database.Postgres, sql)) }
 	sibling := person{"310101195001010030", "林老", f.shanghai.code}
-	f.importPeople(f.shanghai, sibling.name+","+sibling.number+",390,1,\n")
+	f.importPeople(f.shanghai, sibling.name+","+sibling.number+",390,1,,\n")
 	var wallet string
 	for i, end := range []string{"015", "023", "031", "04X", "058", "066", "074"} {
 		name := "测试" + string([]rune("甲乙丙丁戊己庚")[i])

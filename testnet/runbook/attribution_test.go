@@ -83,7 +83,7 @@ func (f *federation) recoverLocalPayments() {
 	bj, before := f.beijing, f.readPayerBalance()
 	parent, stranger := person{"310101195001010030", "林老", f.shanghai.code}, person{"110101199003070011", "安娜", bj.code}
 	aunt := person{"31010119400101001X", "安老", f.shanghai.code}
-	f.importPeople(f.shanghai, parent.name+","+parent.number+",390,1,\n"+aunt.name+","+aunt.number+",390,1,\n")
+	f.importPeople(f.shanghai, parent.name+","+parent.number+",390,1,,\n"+aunt.name+","+aunt.number+",390,1,,\n")
 	f.changeCoreRows(insertInsured+"(3, '%s', '%s', '310', '1', 5000, 5000, 5000)",
 		stranger.number, stranger.name)
 	f.openWallet(bj.payer, parent)

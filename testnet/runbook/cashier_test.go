@@ -51,7 +51,7 @@ func (f *federation) openCashDesk() *cashDesk {
 	f.t.Helper()
 	payer := person{"110000197001010102", "王建国", f.beijing.code}
 	d := &cashDesk{federation: f, patient: person{"310000197001010118", "王老", f.shanghai.code}}
-	f.importPeople(f.shanghai, d.patient.name+","+d.patient.number+",390,1,\n")
+	f.importPeople(f.shanghai, d.patient.name+","+d.patient.number+",390,1,,\n")
 	f.changeCoreRows(insertInsured+"(4, '%s', '%s', '310', '1', 5000, 5000, 5000)", payer.number, payer.name)
 	d.wallet = f.openWallet(payer, d.patient)
 	return d

@@ -251,7 +251,7 @@ func (c *calendar) mergeFuzhou() {
 	blocks := steps.blocks(3)
 	c.publishInFolder(blocks[0])
 	c.advance("--days 1")
-	c.write("people.csv", fmt.Sprintf("name,id_number,scheme,status,balance\n%s,%s,310,1,20000.00\n",
+	c.write("people.csv", fmt.Sprintf("name,id_number,scheme,status,balance,year_opening\n%s,%s,310,1,20000.00,20000.00\n",
 		pair.Payer.Name, pair.Payer.IDNumber))
 	c.run("", c.in("310000", "gateway people import people.csv"))
 	c.run("", c.in("350100", steps.command("grants export")))

@@ -23,7 +23,7 @@ func (f *federation) enterLifeEvents() {
 	rows := strings.Split(daily[0], "\n")
 	_, dead, _ := strings.Cut(death, "--id-number ")
 	parent := person{strings.Fields(dead)[0], "沈老", r.code}
-	f.importPeople(r, parent.name+","+parent.number+",390,1,\n沈迁,"+strings.Split(rows[1], ",")[3]+",390,1,\n")
+	f.importPeople(r, parent.name+","+parent.number+",390,1,,\n沈迁,"+strings.Split(rows[1], ",")[3]+",390,1,,\n")
 	id := f.grant(f.beijing, "parent", parent)
 
 	f.withApproval(r, operator, secondOperator, death, approve)

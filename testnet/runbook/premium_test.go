@@ -19,7 +19,7 @@ func (f *federation) connectTaxOffice() {
 	f.byOfficers(fill(f.t, blocks[0], "tax.request", "tax/tax.request"))
 	f.do("lin", "(cd tax; gateway platforms certificate tax.request)")
 	parent := person{"110101195001010017", "林德福", bj.code}
-	f.importPeople(bj, parent.name+","+parent.number+",390,1,\n")
+	f.importPeople(bj, parent.name+","+parent.number+",390,1,,\n")
 	mandates := "/v1/grants/" + f.grant(bj, "parent", parent) + "/mandates"
 
 	f.applyPremium("400.00", -1)

@@ -34,7 +34,7 @@ func (f *federation) loseBeijing() lostWork {
 	f.t.Helper()
 	bj, sh := f.beijing, f.shanghai
 	w := lostWork{parent: person{"310101195001010030", "林老", sh.code}}
-	f.importPeople(sh, w.parent.name+","+w.parent.number+",390,1,\n")
+	f.importPeople(sh, w.parent.name+","+w.parent.number+",390,1,,\n")
 	w.grant = f.grant(bj, "parent", w.parent)
 	f.pay(sh, f.bill(sh, w.parent, "5.00", "auto"), "captured")
 	f.backUp()

@@ -74,14 +74,14 @@ func (f *federation) checkKafka() {
 // addFamily imports a region's payer and child into its embedded account store, and creates their grant.
 func (f *federation) addFamily(r *region) {
 	f.t.Helper()
-	f.importPeople(r, fmt.Sprintf("%s,%s,310,1,5000.00\n%s,%s,390,1,\n",
+	f.importPeople(r, fmt.Sprintf("%s,%s,310,1,5000.00,5000.00\n%s,%s,390,1,,\n",
 		r.payer.name, r.payer.number, r.child.name, r.child.number))
 	f.grant(r, "child", r.child)
 }
 
 func (f *federation) importPeople(r *region, rows string) {
 	f.t.Helper()
-	f.write("people.csv", "name,id_number,scheme,status,balance\n"+rows)
+	f.write("people.csv", "name,id_number,scheme,status,balance,year_opening\n"+rows)
 	page := readSection(f.t, "embedded-store.md", "Import people")
 	f.importAs(r, r.nodes[0], page.blocks(2)[0])
 }

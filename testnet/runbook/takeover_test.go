@@ -19,7 +19,7 @@ import (
 func (f *federation) importBindings() string {
 	f.t.Helper()
 	r := f.beijing
-	f.importPeople(f.shanghai, "张海燕,310105195112103577,390,1,\n")
+	f.importPeople(f.shanghai, "张海燕,310105195112103577,390,1,,\n")
 	// The check of the books begins with the balances after the release of the wallet.
 	must(f.t, mysqltest.Exec(f.t.Context(), f.database.MySQL, insertInsured+`
 		(11, '110105199412083943', '张国庆', '310', '1', 5000, 5000, 5000),

@@ -250,6 +250,8 @@ type RenamedPeople struct {
 	Renamed  []int           `json:"renamed"`
 	Existing *ExistingPeople `json:"existing,omitempty"`
 	Part     *PeoplePart     `json:"part,omitempty"`
+	// NoOpening has the new accounts with money but without the opening balance that the rules need.
+	NoOpening []int `json:"no_opening,omitempty"`
 }
 
 // PeopleImportsPath names a list of people, and requests its approval. Its response is a GrantImportState.

@@ -3,6 +3,7 @@ package accounts
 // This file has the command that imports a list of insured persons into the embedded book of a running region.
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -72,9 +73,6 @@ func (i *peopleImport) Run(ctx context.Context, p *cli.Program) error {
 		return err
 	}
 	file.Choice = i.choice()
-	if i.Correct {
-		sum.NoYear = 0 // A correction leaves these persons as they are.
-	}
 	if err = printPeopleSummary(p, &sum); err != nil {
 		return err
 	}
@@ -127,17 +125,25 @@ func printPeopleSummary(p *cli.Program, s *peoplefile.Summary) error {
 		}
 	}
 	text.WriteString(p.Out.Sprintf("total balance / 余额合计: %s\n", s.Balance))
-	if s.NoYear > 0 {
-		text.WriteString(p.Out.Sprintf("%d persons have no opening balance for the year: the imported balance is "+
-			"used until a later list provides one / %d人无年初余额：暂以导入时余额为准，可由以后的名单补录\n", s.NoYear, s.NoYear))
-	}
 	return p.Print("%s", text.String())
+}
+
+// RefuseMissingOpenings rejects the rows of new accounts whose annual quota would be a guess. It returns nil if
+// there are none.
+func RefuseMissingOpenings(rows *spreadsheet.Rows) error {
+	if rows.Count == 0 {
+		return nil
+	}
+	return cli.RefuseWith("the region's rules need the opening balance of each new account (rows %s): fill the column "+
+		"year_opening, with 0 for an account that was opened this year",
+		"第%s行没有年初余额，而本统筹区的规则需要该值：请填写年初余额列，本年新开的账户填 0", rows)
 }
 
 // peopleComparison collects how a list differs from the accounts that the region already has.
 type peopleComparison struct {
 	refusals                     spreadsheet.Refusals
 	balances, openings, standing spreadsheet.Rows
+	noOpening                    spreadsheet.Rows
 	existing                     int
 	corrections                  []openingRow
 	parts                        []admin.PeoplePart
@@ -167,6 +173,7 @@ func (c *peopleComparison) add(rows []int, answer []byte) error {
 				"correct the list, or enter the new name with gateway book post", "请更正名单，或用gateway book post办理更名"),
 		})
 	})
+	each(out.NoOpening, c.noOpening.Add)
 	if out.Existing != nil {
 		c.existing += out.Existing.Count
 		each(out.Existing.OtherBalance, c.balances.Add)
@@ -226,7 +233,7 @@ func (i *peopleImport) importPeople(ctx context.Context, p *cli.Program, file pe
 	if i.Correct {
 		return i.correctOpenings(ctx, p, &compared)
 	}
-	if err = p.Print("%s", compared.summary(p.Out)); err != nil {
+	if err = cmp.Or(RefuseMissingOpenings(&compared.noOpening), p.Print("%s", compared.summary(p.Out))); err != nil {
 		return err
 	}
 	path, err := i.requestImport(ctx, p, compared.parts)

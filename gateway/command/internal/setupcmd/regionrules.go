@@ -69,7 +69,7 @@ func (r *newRegion) readTables(ctx context.Context) error {
 		err = r.readInstitutions(ctx, lists.Map(rules.Institutions, func(i policy.Institution) string { return i.Code }))
 	}
 	if err == nil && r.People != "" {
-		r.draft.Files[peopleName], err = convertPeople(ctx, r.p, r.People)
+		r.draft.Files[peopleName], err = convertPeople(ctx, r.p, r.People, rules.UsesOpening())
 	}
 	return err
 }
@@ -113,8 +113,9 @@ func areForeign(codes []string, region string) bool {
 	})
 }
 
-func convertPeople(ctx context.Context, p *cli.Program, path string) ([]byte, error) {
+func convertPeople(ctx context.Context, p *cli.Program, path string, needsOpening bool) ([]byte, error) {
 	var list config.People
+	var noOpening spreadsheet.Rows
 	err := new(accounts.FileChoice).CheckFile(ctx, p, bilingual.Format("nothing was created", "未生成任何文件"),
 		func(choice spreadsheet.Choice, refusals *spreadsheet.Refusals) (spreadsheet.About, error) {
 			list.People = nil
@@ -122,8 +123,12 @@ func convertPeople(ctx context.Context, p *cli.Program, path string) ([]byte, er
 				list.People = append(list.People, who)
 				return nil
 			})
+			noOpening = sum.NoYear
 			return sum.About, err
 		})
+	if err == nil && needsOpening {
+		err = accounts.RefuseMissingOpenings(&noOpening)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -72,8 +72,8 @@ type Summary struct {
 	People  int
 	Schemes map[string]int
 	Status  map[string]int
-	Balance money.Amount // of all together
-	NoYear  int          // accounts of employees without a balance at the start of the year
+	Balance money.Amount     // of all together
+	NoYear  spreadsheet.Rows // with money, but without a balance at the start of the year
 }
 
 // Each reads the list and visits each person whose row is good; what is wrong goes into refusals. Errors: those of
@@ -103,7 +103,7 @@ func (f File) Each(refusals *spreadsheet.Refusals, visit func(row int, p config.
 				return bilingual.Errorf("%w: it lists more than %d people: split it", "超过%[2]d人：请拆分", spreadsheet.ErrFile,
 					config.PeopleMax)
 			}
-			if wrong := s.addPerson(&p); wrong != nil {
+			if wrong := s.addPerson(row.Number, &p); wrong != nil {
 				return wrong
 			}
 			return visit(row.Number, p)
@@ -111,15 +111,15 @@ func (f File) Each(refusals *spreadsheet.Refusals, visit func(row int, p config.
 	return s, err
 }
 
-func (s *Summary) addPerson(p *config.Person) error {
+func (s *Summary) addPerson(row int, p *config.Person) error {
 	s.Schemes[p.Scheme]++
 	s.Status[p.Status]++
-	if p.Scheme == "310" && p.YearOpening == "" {
-		s.NoYear++
-	}
 	balance, err := money.Parse(p.Balance)
 	if err != nil {
 		return fmt.Errorf("peoplefile: %w", err)
+	}
+	if balance > 0 && p.YearOpening == "" {
+		s.NoYear.Add(row)
 	}
 	s.Balance, err = s.Balance.Add(balance)
 	if err != nil {

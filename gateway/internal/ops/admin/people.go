@@ -11,6 +11,7 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
@@ -109,10 +110,17 @@ func (s *Server) comparePeople(
 ) (admin.RenamedPeople, error) {
 	out := admin.RenamedPeople{Renamed: []int{}, Existing: &admin.ExistingPeople{}, Part: formatPart(part)}
 	out.Part.Changes = &admin.PeopleChanges{Added: out.Part.Rows, Balance: out.Part.Balance}
+	rules, noRules := s.Ledger.InForce().Rules.At(date.Of(s.Now()))
+	needsOpening := noRules != nil || rules.UsesOpening()
 	err := s.readState(ctx, func(v ledger.View) error {
 		for i := range people {
+			existing := out.Existing.Count
 			if failed := s.comparePerson(v, &people[i], i, &out); failed != nil {
 				return failed
+			}
+			isNew, listed := out.Existing.Count == existing, people[i].facts
+			if needsOpening && isNew && listed.Provisional && listed.Balance > 0 {
+				out.NoOpening = append(out.NoOpening, i)
 			}
 		}
 		return nil
