@@ -1,0 +1,57 @@
+//go:build integration && !race
+
+package node_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"gongji/gateway/command"
+)
+
+// TestLaterShareGetsNoGuessedOpening (R-16, R-47): today's rules have no annual share, and tomorrow's have one. In
+// either order, the rules or the list without opening balances must be rejected.
+func TestLaterShareGetsNoGuessedOpening(t *testing.T) {
+	t.Parallel()
+	for _, order := range []string{"rules first", "list first"} {
+		t.Run(order, func(t *testing.T) {
+			t.Parallel()
+			f, today := newTestbed(t, shanghai), findLastingDay()
+			p := f.newNodes(shanghai, 1)[0]
+			startAll(t, p)
+			until(t, "the newest effects version", func() bool {
+				status, _ := p.askAdmin(http.MethodDelete, "/admin/v1/rules/2099-01-01")
+				return status == http.StatusUnprocessableEntity
+			})
+			none := regexp.MustCompile(`(?m)^ *annual_share:.*\n`).ReplaceAllString(shanghaiFrom(t, today, "0.70"), "")
+			if status, body := p.postRules(none, "application/yaml"); status != http.StatusOK {
+				t.Fatal(status, body)
+			}
+			who, path := newInsured(shanghai, 11, "郑二", "6000.00"), filepath.Join(t.TempDir(), "list.csv")
+			f.require(os.WriteFile(path, []byte("name,id_number,scheme,status,balance\n郑二,"+who.IDNumber+",310,1,6000.00\n"), 0o600))
+			var out strings.Builder
+			program, url := command.Program{Stdout: &out, Stderr: &out}, p.serveAdmin()
+			list := func() bool { return program.Run(t.Context(), []string{"people", "import", path, "--admin", url}) == nil }
+			rules := func() bool {
+				status, _ := p.postRules(shanghaiFrom(t, today.AddDays(1), "0.70"), "application/yaml")
+				return status == http.StatusOK
+			}
+			first, second := rules, list
+			if order == "list first" {
+				first, second = list, rules
+			}
+			if !first() {
+				t.Fatalf("the first step has failed: %s", &out)
+			}
+			if second() {
+				books, _ := json.Marshal(p.readBooks().Accounts)
+				t.Errorf("tomorrow's quota is 70 %% of a guess: %s\n%s", books, &out)
+			}
+		})
+	}
+}
