@@ -36,7 +36,9 @@ func TestLaterShareGetsNoGuessedOpening(t *testing.T) {
 			f.require(os.WriteFile(path, []byte("name,id_number,scheme,status,balance\n郑二,"+who.IDNumber+",310,1,6000.00\n"), 0o600))
 			var out strings.Builder
 			program, url := command.Program{Stdout: &out, Stderr: &out}, p.serveAdmin()
-			list := func() bool { return program.Run(t.Context(), []string{"people", "import", path, "--admin", url}) == nil }
+			list := func() bool {
+				return program.Run(t.Context(), []string{"people", "import", path, "--admin", url}) == nil
+			}
 			rules := func() bool {
 				status, _ := p.postRules(shanghaiFrom(t, today.AddDays(1), "0.70"), "application/yaml")
 				return status == http.StatusOK
