@@ -156,7 +156,11 @@ func ConvertDebt(x *journal.Tx, key string) {
 	if a := x.FindAlarm(ledger.AlarmPremiumOwed, id); a != nil && a.IsOpen() && len(listRefundAlarms(x, p)) == 0 {
 		x.RaiseMoneyAlarm(ledger.AlarmRefundFailed, id, "", p.Unreturned()) // Only this alarm allows a payout.
 	}
-	if hasFailedReversal(p) && len(listOwed(x, p)) == 0 {
+	unlisted := p.Unreturned()
+	for _, amount := range listOwed(x, p) {
+		unlisted -= amount
+	}
+	if hasFailedReversal(p) && unlisted > 0 {
 		raiseUnreturned(x, p) // No debt has been settled yet, whatever an operator has given as the reason.
 	}
 	UpdateRefundAlarms(x, p)
