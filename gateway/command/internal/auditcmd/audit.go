@@ -85,21 +85,26 @@ func (e *auditExport) search(
 	return all, nil
 }
 
-// checkComplete returns an error if a search has left out lines that may match.
+// checkComplete returns an error for each reason why a search has left out lines that may match.
 func checkComplete(all admin.AuditLines) error {
-	switch {
-	case all.Next != 0:
-		return cli.DoubtErrorf("the output is incomplete: continue with --from %d / 记录未完，请用 --from %[1]d 继续", all.Next)
-	case all.Archived != 0:
-		return cli.DoubtErrorf("archived lines may match too: read the archive folder with gateway audit show, and "+
-			"search the rest with --from %d / 已归档的记录也可能匹配：请用 gateway audit show 查看归档文件夹，"+
-			"并用 --from %[1]d 检索其余记录", all.Archived+1)
-	case all.Partial:
-		return cli.DoubtErrorf("this person may have more payments than were searched: find them with gateway " +
-			"payment find, and then use --payment / 该参保人可能还有未检索的支付，请用 gateway payment find 查找后以 --payment 检索")
+	var gaps []error
+	if all.Archived != 0 {
+		gaps = append(gaps, cli.DoubtErrorf("archived lines may match too: read the archive folder with gateway audit "+
+			"show, and search the rest with --from %d / 已归档的记录也可能匹配：请用 gateway audit show 查看归档文件夹，"+
+			"并用 --from %[1]d 检索其余记录", all.Archived+1))
 	}
-	return nil
+	if all.Partial {
+		gaps = append(gaps, errPartial)
+	}
+	if all.Next != 0 {
+		gaps = append(gaps,
+			cli.DoubtErrorf("the output is incomplete: continue with --from %d / 记录未完，请用 --from %[1]d 继续", all.Next))
+	}
+	return errors.Join(gaps...)
 }
+
+var errPartial = cli.DoubtErrorf("this person may have more payments than were searched: find them with gateway " +
+	"payment find, and then use --payment / 该参保人可能还有未检索的支付，请用 gateway payment find 查找后以 --payment 检索")
 
 func (e *auditExport) writeSelection(ctx context.Context, p *cli.Program, file io.Writer) error {
 	var failed error
