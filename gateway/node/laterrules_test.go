@@ -33,7 +33,8 @@ func TestLaterShareGetsNoGuessedOpening(t *testing.T) {
 				t.Fatal(status, body)
 			}
 			who, path := newInsured(shanghai, 11, "郑二", "6000.00"), filepath.Join(t.TempDir(), "list.csv")
-			f.require(os.WriteFile(path, []byte("name,id_number,scheme,status,balance\n郑二,"+who.IDNumber+",310,1,6000.00\n"), 0o600))
+			text := "name,id_number,scheme,status,balance,year_opening\n郑二," + who.IDNumber + ",310,1,6000.00,"
+			f.require(os.WriteFile(path, []byte(text), 0o600))
 			var out strings.Builder
 			program, url := command.Program{Stdout: &out, Stderr: &out}, p.serveAdmin()
 			list := func() bool {
@@ -53,6 +54,10 @@ func TestLaterShareGetsNoGuessedOpening(t *testing.T) {
 			if second() {
 				books, _ := json.Marshal(p.readBooks().Accounts)
 				t.Errorf("tomorrow's quota is 70 %% of a guess: %s\n%s", books, &out)
+			}
+			f.require(os.WriteFile(path, []byte(text+"1000.00"), 0o600))
+			if !list() || !rules() {
+				t.Errorf("the opening balance has not ended the refusal: %s", &out)
 			}
 		})
 	}

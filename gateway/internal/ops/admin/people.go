@@ -8,9 +8,12 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/http"
+	"slices"
 
+	"gongji/adapters"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
@@ -110,8 +113,7 @@ func (s *Server) comparePeople(
 ) (admin.RenamedPeople, error) {
 	out := admin.RenamedPeople{Renamed: []int{}, Existing: &admin.ExistingPeople{}, Part: formatPart(part)}
 	out.Part.Changes = &admin.PeopleChanges{Added: out.Part.Rows, Balance: out.Part.Balance}
-	rules, noRules := s.Ledger.InForce().Rules.At(date.Of(s.Now()))
-	needsOpening := noRules != nil || rules.UsesOpening()
+	needsOpening := s.needsOpenings()
 	err := s.readState(ctx, func(v ledger.View) error {
 		for i := range people {
 			existing := out.Existing.Count
@@ -126,6 +128,33 @@ func (s *Server) comparePeople(
 		return nil
 	})
 	return out, err // no_leader also if a new key came into force meanwhile: the client repeats the call
+}
+
+// needsOpenings reports whether the rules in force or later ones use opening balances, or may do so.
+func (s *Server) needsOpenings() bool {
+	book, today := s.Ledger.InForce().Rules, date.Of(s.Now())
+	current, none := book.At(today)
+	return none != nil || slices.ContainsFunc(book.Versions(), func(r policy.Rules) bool {
+		return r.EffectiveFrom >= current.EffectiveFrom && r.UsesOpening()
+	})
+}
+
+// requireListedOpenings rejects rules that begin to use opening balances while the embedded store has one that is only
+// the balance at its import.
+func (s *Server) requireListedOpenings(ctx context.Context, next *policy.Rules) error {
+	year := next.BenefitYear(next.EffectiveFrom)
+	return s.readState(ctx, func(v ledger.View) error {
+		return v.Accounts(func(_ string, a adapters.Account, _ money.Amount) error {
+			if a.Year != year || !a.Provisional || a.Opening == 0 {
+				return ctx.Err()
+			}
+			return refuseWith(code.WrongState,
+				"These rules need every account's opening balance. Run gateway people import with the column "+
+					"year_opening first. gateway book export balances shows which are not published.",
+				"该规则需要每个账户的年初余额。请先用 gateway people import 导入带年初余额列的名单。"+
+					"可用 gateway book export balances 查看哪些账户尚未公布。")
+		})
+	})
 }
 
 // comparePerson adds the person's place in the file to each list of differences that applies.

@@ -136,6 +136,9 @@ func (s *Server) requireOpenings(ctx context.Context, next *policy.Rules) error 
 		next.CarriedOver == current.CarriedOver && slices.Equal(next.PurposeShares, current.PurposeShares) {
 		return nil
 	}
+	if s.Ledger.Book() != nil && none == nil && !current.UsesOpening() {
+		return s.requireListedOpenings(ctx, next)
+	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	err := s.Exchange.CheckOpenings(ctx, exchange.SampleSmall)
