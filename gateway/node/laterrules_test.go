@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"gongji/gateway/command"
 )
@@ -23,6 +24,12 @@ func TestLaterShareGetsNoGuessedOpening(t *testing.T) {
 			t.Parallel()
 			f, today := newTestbed(t, shanghai), findLastingDay()
 			p := f.newNodes(shanghai, 1)[0]
+			var clock movableClock
+			if strings.HasSuffix(today.AddDays(1).String(), "-01") { // A benefit year may begin tomorrow.
+				today = today.AddDays(1)
+				clock.by.Store(int64(24 * time.Hour))
+			}
+			p.deps.Clock = clock.now
 			startAll(t, p)
 			until(t, "the newest effects version", func() bool {
 				status, _ := p.askAdmin(http.MethodDelete, "/admin/v1/rules/2099-01-01")
@@ -60,5 +67,32 @@ func TestLaterShareGetsNoGuessedOpening(t *testing.T) {
 				t.Errorf("the opening balance has not ended the refusal: %s", &out)
 			}
 		})
+	}
+}
+
+// TestOwnOpeningOfTheStoreAllowsAShare (R-16): in the year after its import, an account's opening balance is exact.
+func TestOwnOpeningOfTheStoreAllowsAShare(t *testing.T) {
+	t.Parallel()
+	today, who := findLastingDay(), newInsured(shanghai, 11, "郑二", "6000.00")
+	f := newTestbed(t, shanghai)
+	p := f.newNodes(shanghai, 1, who)[0]
+	var clock movableClock
+	p.deps.Clock = clock.now
+	startAll(t, p)
+	none := regexp.MustCompile(`(?m)^ *annual_share:.*\n`).ReplaceAllString(shanghaiFrom(t, today, "0.70"), "")
+	until(t, "the rules have no share", func() bool {
+		status, _ := p.postRules(none, "application/yaml")
+		return status == http.StatusOK
+	})
+	until(t, "the account is there", func() bool { return len(p.readBooks().Accounts) == 1 })
+	p.moveClock(&clock, 366*24*time.Hour, nil)
+	path := filepath.Join(t.TempDir(), "list.csv") // This list brings the account into the new year.
+	list := "name,id_number,scheme,status,balance\n郑二," + who.IDNumber + ",310,1,6000.00"
+	f.require(os.WriteFile(path, []byte(list), 0o600))
+	program := command.Program{Stdout: t.Output(), Stderr: t.Output()}
+	f.require(program.Run(t.Context(), []string{"people", "import", path, "--admin", p.serveAdmin()}))
+	share := shanghaiFrom(t, today.AddDays(367), "0.70")
+	if status, body := p.postRules(share, "application/yaml"); status != http.StatusOK {
+		t.Error(status, body)
 	}
 }

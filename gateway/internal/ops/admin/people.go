@@ -140,19 +140,26 @@ func (s *Server) needsOpenings() bool {
 }
 
 // requireListedOpenings rejects rules that begin to use opening balances while the embedded store has one that is only
-// the balance at its import.
+// the balance at its import. The store has the exact figure of an account that it has kept since an earlier year.
 func (s *Server) requireListedOpenings(ctx context.Context, next *policy.Rules) error {
-	year := next.BenefitYear(next.EffectiveFrom)
+	in, year := s.Ledger.InForce(), next.BenefitYear(next.EffectiveFrom)
 	return s.readState(ctx, func(v ledger.View) error {
-		return v.Accounts(func(_ string, a adapters.Account, _ money.Amount) error {
+		return v.Accounts(func(no string, a adapters.Account, _ money.Amount) error {
 			if a.Year != year || !a.Provisional || a.Opening == 0 {
 				return ctx.Err()
 			}
+			isOlder := false
+			err := v.Movements(no, func(first adapters.Movement) bool {
+				isOlder = in.BenefitYear(first.At) < year
+				return false
+			})
+			if isOlder || err != nil {
+				return cmp.Or(err, ctx.Err())
+			}
 			return refuseWith(code.WrongState,
-				"These rules need every account's opening balance. Run gateway people import with the column "+
-					"year_opening first. gateway book export balances shows which are not published.",
-				"该规则需要每个账户的年初余额。请先用 gateway people import 导入带年初余额列的名单。"+
-					"可用 gateway book export balances 查看哪些账户尚未公布。")
+				"These rules need the opening balances of the accounts that were imported this year. First run "+
+					"gateway people import with the column year_opening.",
+				"该规则需要本年导入的各账户的年初余额。请先用 gateway people import 导入带年初余额列的名单。")
 		})
 	})
 }
