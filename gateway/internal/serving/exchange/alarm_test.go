@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -170,6 +171,7 @@ func TestAlarms(t *testing.T) {
 // wantAlarms checks that these are all the alarms, each counted once and audited with its id.
 func (c *coreRegion) wantAlarms(t *testing.T, alarms map[string]string) {
 	t.Helper()
+	synctest.Wait() // The leader counts an alarm beside the response.
 	got := gauges(t, c.fz.Registry, "gongji_alarms_total")
 	maps.DeleteFunc(got, func(_ string, n float64) bool { return n == 0 })
 	if len(got) != len(alarms) {

@@ -96,6 +96,7 @@ func (w *limitRegion) revoke() {
 
 func (w *limitRegion) wantAlarms(n float64) {
 	w.t.Helper()
+	synctest.Wait() // The leader counts an alarm beside the response.
 	if got := gauges(w.t, w.fz.Registry, "gongji_alarms_total")[ledger.AlarmLimitUncovered]; got != n {
 		w.t.Errorf("%v alarms, want %v", got, n)
 	}
