@@ -62,9 +62,17 @@ func TestRepairOfPostgres(t *testing.T) {
 	f.repairCore(loss{
 		readBalance: f.readPayerBalance,
 		backUp: func() {
+			must(t, pgtest.Exec(t.Context(), f.database.Postgres, "CREATE TABLE marker ()"))
 			f.database.Postgres = second.Connection(pgtest.User, "postgres")
+			watch(t, "the standby's copy of the holds", func() error {
+				return pgtest.Exec(t.Context(), f.database.Postgres, "TABLE marker")
+			})
 			must(t, pgtest.Exec(t.Context(), f.database.Postgres, "ALTER SYSTEM SET primary_conninfo = ''"))
 			must(t, pgtest.Exec(t.Context(), f.database.Postgres, "SELECT pg_reload_conf()"))
+			watch(t, "the end of the replication", func() error {
+				return pgtest.Exec(t.Context(), f.database.Postgres,
+					"DO $$ BEGIN ASSERT NOT EXISTS (TABLE pg_stat_wal_receiver); END $$")
+			})
 		},
 		lose: func() {
 			must(t, server.Stop())
@@ -89,7 +97,13 @@ func TestRepairOfMariaDB(t *testing.T) {
 
 	f.repairCore(loss{
 		readBalance: f.readPayerBalance,
-		backUp:      func() { onReplica("STOP SLAVE") },
+		backUp: func() {
+			must(t, mysqltest.Exec(t.Context(), f.database.MySQL, "CREATE DATABASE marker"))
+			watch(t, "the replica's copy of the holds", func() error {
+				return mysqltest.Exec(t.Context(), replica.Connection("root", ""), "SHOW CREATE DATABASE marker")
+			})
+			onReplica("STOP SLAVE")
+		},
 		lose: func() {
 			f.kill(filepath.Join("core", "db.pid"))
 			onReplica("RESET SLAVE ALL; SET GLOBAL read_only = OFF")
