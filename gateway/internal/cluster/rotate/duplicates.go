@@ -29,7 +29,7 @@ func (r *Rotator) checkDuplicates(ctx context.Context) error {
 	if c.done || in.History.InRecovery() {
 		return nil
 	}
-	page, err := leader.FindInOwnState(r.Log, r.Ledger, ledger.View.FindPermitHolders, c.from)
+	page, err := leader.FindInOwnState(r.Log, r.Ledger, findPermitHolders, c.from)
 	for i := 0; i < len(page.Holders) && err == nil; i++ {
 		err = r.checkHolder(ctx, string(page.Holders[i].Key), page.Holders[i].Sealed)
 	}

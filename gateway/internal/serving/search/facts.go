@@ -160,7 +160,7 @@ func (f *Finder) judgeNotice(p *ledger.PaymentRecord) string {
 	if f.keepError(err); len(s.Receivers) == 0 {
 		return noticeNoAddress
 	}
-	number, err := f.View.FindNotice(p)
+	number, err := findNotice(f.View, p)
 	if f.keepError(err); number == 0 {
 		return unknown
 	}

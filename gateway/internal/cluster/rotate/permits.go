@@ -1,4 +1,4 @@
-package ledger
+package rotate
 
 // This file lists the stored people who may have a travel permit, so that the leader can find duplicates.
 
@@ -6,6 +6,7 @@ import (
 	"bytes"
 
 	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
 )
@@ -16,15 +17,15 @@ const (
 	permitPageHolders = 250
 )
 
-// PermitPage is one page of the stored people.
-type PermitPage struct {
-	Holders []SealedItem // Key is the person number
+// permitPage is one page of the stored people.
+type permitPage struct {
+	Holders []ledger.SealedItem // Key is the person number
 	Next    string       // where the next page begins; empty after the last one
 }
 
-// FindPermitHolders reads the page that begins at a person number. It selects people by their masked numbers.
-func (v View) FindPermitHolders(from string) (PermitPage, error) {
-	var page PermitPage
+// findPermitHolders reads the page that begins at a person number. It selects people by their masked numbers.
+func findPermitHolders(v ledger.View, from string) (permitPage, error) {
+	var page permitPage
 	var err error
 	seen := 0
 	v.State.Scan(state.Key(state.KeyPerson, from), state.PrefixEnd([]byte{state.KeyPerson}), func(key, value []byte) bool {
@@ -32,9 +33,10 @@ func (v View) FindPermitHolders(from string) (PermitPage, error) {
 			page.Next = string(key[1:])
 			return false
 		}
-		var p PersonRecord
+		var p ledger.PersonRecord
 		if err = record.Decode(value, &p); err == nil && person.IsPermitMask(p.MaskedNumber) {
-			page.Holders = append(page.Holders, SealedItem{Key: bytes.Clone(key[1:]), Sealed: bytes.Clone(p.Sealed)})
+			holder := ledger.SealedItem{Key: bytes.Clone(key[1:]), Sealed: bytes.Clone(p.Sealed)}
+			page.Holders = append(page.Holders, holder)
 		}
 		return err == nil
 	})
