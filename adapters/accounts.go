@@ -28,6 +28,13 @@ type Accounts interface {
 	Transferred(ctx context.Context, d Direction, ref string) (TransferState, error)
 }
 
+// AccountsUser is implemented by a Core that can keep its holds apart from the accounts. Either system can then lose
+// data without the other.
+type AccountsUser interface {
+	// OutsideAccounts returns the system that has the accounts, or nil if the Core has them itself.
+	OutsideAccounts() Accounts
+}
+
 // Transfer is the argument of Take and Give.
 type Transfer struct {
 	Ref     string // 1 to RefMax bytes

@@ -15,6 +15,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/cluster/generation"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/telemetry"
 )
 
@@ -43,6 +44,9 @@ func (n *Node) openGenerations() error {
 		FreshStart: func() bool { return n.isToday(n.cfg.FreshStart) },
 		NewCore:    func() bool { return n.isToday(n.cfg.NewCore) },
 		HeardAll:   n.hasHeardAllPeers,
+		IsMissing: func(ctx context.Context, mark ledger.CoreMark) (bool, error) {
+			return n.exchange.Repairer().IsMissing(ctx, mark) // The exchange is made later.
+		},
 	})
 	if core, ok := n.deps.Core.(adapters.Fenced); ok {
 		core.ActAs(func() uint64 { return n.ledger.InForce().History.Generation })

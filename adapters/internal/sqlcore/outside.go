@@ -8,6 +8,9 @@ import (
 	"gongji/adapters"
 )
 
+// OutsideAccounts implements adapters.AccountsUser.
+func (c *Core) OutsideAccounts() adapters.Accounts { return c.outside }
+
 // completeOutside tells the core system outside of an act that is stored as under way, and stores the answer. It may be
 // told many times, by any node, always under the same reference.
 func (c *Core) completeOutside(ctx context.Context, a *act) error {

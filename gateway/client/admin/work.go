@@ -105,5 +105,5 @@ type AuditLine struct {
 
 // CoreRepair is the body of POST /admin/v1/core/repair.
 type CoreRepair struct {
-	Since time.Time `json:"since"` // the time of the backup, or an earlier one
+	Since time.Time `json:"since,omitzero"` // the start of the period; without it, the gateway finds that itself
 }

@@ -17,7 +17,7 @@ import (
 type coreRepair struct {
 	cli.RemoteAct
 
-	Since string `required:"" placeholder:"TIME" help:"Time of the backup: YYYY-MM-DD hh:mm:ss in Beijing, or RFC 3339."`
+	Since string `placeholder:"TIME" help:"Compare from this time instead: YYYY-MM-DD hh:mm:ss in Beijing, or RFC 3339."`
 }
 
 // Run compares the core system with the log, proposes the repair, and prints what is missing.
@@ -26,7 +26,7 @@ func (r *coreRepair) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		since, err = time.Parse(time.RFC3339, r.Since)
 	}
-	if err != nil {
+	if err != nil && r.Since != "" {
 		return cli.UsageErrorf("--since must be a time in Beijing such as \"2027-01-05 03:00:00\", or a time with its zone " +
 			"such as 2027-01-04T19:00:00Z / --since 应为北京时间，例如 \"2027-01-05 03:00:00\"，或带时区的时间，例如 2027-01-04T19:00:00Z")
 	}

@@ -267,9 +267,12 @@ func playBothRestored(t *testing.T, isGatewayFirst bool) {
 		stop := w.leaderOf(beijing).Exchange.CheckCore(w.t.Context())
 		_, refused := w.leaderOf(beijing).Exchange.Repairer().Compare(w.t.Context(), since)
 		_, unfinished := w.home.Put(w.t.Context(), &ledger.FinishRecovery{Generation: 1})
-		if stop == nil || refused == nil || unfinished == nil || !strings.Contains(stop.Error(), "new_core") {
-			w.t.Errorf("status: %v\nrepair: %v\nfinish: %v", stop, refused, unfinished)
+		if stop == nil || refused == nil || unfinished != nil || !w.isStopped() ||
+			!strings.Contains(stop.Error(), "finish the recovery and run gateway core repair") {
+			w.t.Fatalf("status: %v\nrepair: %v\nfinish: %v", stop, refused, unfinished)
 		}
+		w.repair(since)
+		w.wantBalance(opening - 100_00)
 	})
 }
 

@@ -2,6 +2,7 @@
 // . It uses only the adapter's contract, and every reference comes from the log. A repair can therefore be
 // interrupted at any point, and a new leader begins it again.
 //
+// marks.go looks for a single write, and readback.go does that for the recent ones.
 // expected.go says what the core system should have of one hold, and period.go finds the holds, wallets and premiums
 // of a period. compare.go counts the differences for the approvers. run.go orders the repair, whose calls are in
 // holds.go, wallets.go and premiums.go.

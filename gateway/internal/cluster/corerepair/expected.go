@@ -29,6 +29,8 @@ type expected struct {
 	suspended money.Amount
 	returned  *ledger.SuspenseReturn
 	lack      *ledger.Irregular // what an earlier repair could not repeat, or nil
+
+	isPayerCertain bool
 }
 
 // credit is a refund that has reached the account, directly or as the return of a suspense item.
@@ -48,7 +50,7 @@ func readExpected(v ledger.View, id string) (*expected, error) {
 }
 
 func describe(v ledger.View, h *ledger.HoldRecord) (*expected, error) {
-	e := &expected{HoldRecord: h, changed: ledger.Latest(h.Placed, h.Ended)}
+	e := &expected{HoldRecord: h, changed: ledger.Latest(h.Placed, h.Ended), isPayerCertain: v.IsPayerCertain(h)}
 	refunds, err := v.ReturnsOf(h.ID)
 	for _, r := range refunds {
 		err = errors.Join(err, e.addRefund(v, r))
@@ -172,7 +174,7 @@ func (e *expected) isOlder(found adapters.Hold, since time.Time) bool {
 // canRepeat reports whether a repair may make any call for a hold. It never corrects a contradiction, and never takes
 // money from an account that a recovery has only inferred.
 func (e *expected) canRepeat(found adapters.Hold, since time.Time) bool {
-	isGuess := found.Held == 0 && e.needed() > 0 && !e.WasCheckedHere()
+	isGuess := found.Held == 0 && e.needed() > 0 && !e.isPayerCertain
 	return !e.isSettled() && !isGuess && !e.isSuspenseLost(found) && !e.isOlder(found, since) &&
 		e.compare(found).Other == 0
 }
@@ -201,7 +203,7 @@ func (r *Repairer) readHold(id string) (*expected, error) {
 // FindGap returns what the core system lacks of one hold. It is empty for a hold from before a change of that system.
 func (r *Repairer) FindGap(ctx context.Context, id string) (ledger.CoreGap, error) {
 	in := r.Ledger.InForce()
-	if !IsPossible(r.Core) || in.History.InRecovery() {
+	if !IsPossible(r.Core) || in.History.IsPending(in.Self) {
 		return ledger.CoreGap{}, nil
 	}
 	e, found, err := r.examine(ctx, id)

@@ -50,6 +50,9 @@ func (r *run) repairHold(ctx context.Context, e *expected, found adapters.Hold) 
 	isDelayable := found.State == adapters.HoldNone && e.State == hold.Released && e.Checked
 	if gap.IsEmpty() && !mayDiffer && !isDelayable || e.isSettled() && gap.Amount() == 0 {
 		r.note(func(*ledger.ReportRepair) { markNewest(&r.agreed, e.ID, found) })
+		if e.PaymentID != "" && r.isRecent(e.changed) {
+			r.confirm(MarkOf(e.ID, found))
+		}
 		return r.noteAgreement(e)
 	}
 	if e.isSettled() { // Its item must stay, so a further difference has an alarm under the item's ID.
@@ -74,6 +77,9 @@ func (r *run) repairHold(ctx context.Context, e *expected, found adapters.Hold) 
 			markNewest(&r.repeated, e.ID, found)
 		}
 	})
+	if e.compare(found) != before || e.PaymentID != "" && r.isRecent(e.changed) {
+		r.confirm(MarkOf(e.ID, found))
+	}
 	return nil
 }
 
@@ -89,12 +95,11 @@ func (r *run) noteAgreement(e *expected) error {
 }
 
 func markNewest(mark *ledger.CoreMark, ref string, found adapters.Hold) {
-	switch {
-	case found.Held == 0:
-	case found.State == adapters.HoldOpen:
+	switch m := MarkOf(ref, found); {
+	case m.Placed != "":
 		mark.Placed = ref
-	case found.Captured > 0 || mark.Captured == 0:
-		mark.Ended, mark.Captured, mark.Refunded = ref, money.Amount(found.Captured), money.Amount(found.Refunded)
+	case m.Ended != "" && (m.Captured > 0 || mark.Captured == 0):
+		mark.Ended, mark.Captured, mark.Refunded = ref, m.Captured, m.Refunded
 	}
 }
 
@@ -104,7 +109,7 @@ func (r *run) repeatCalls(ctx context.Context, e *expected, found adapters.Hold)
 	if err != nil {
 		return 0, err
 	}
-	if who.Number != "" && e.WasCheckedHere() {
+	if who.Number != "" && e.isPayerCertain {
 		ctx = adapters.WithOwner(ctx, who)
 	}
 	// The core system would remember the rejection of a missing account, and no later repair could succeed.
@@ -261,5 +266,6 @@ func (r *run) repeatReturn(ctx context.Context, e *expected, found adapters.Hold
 	if err != nil {
 		return back.Amount
 	}
+	r.confirm(ledger.CoreMark{Returned: e.ID})
 	return 0
 }

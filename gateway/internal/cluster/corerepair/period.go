@@ -24,9 +24,10 @@ const (
 )
 
 var errTooMany = code.RefuseWith(code.InvalidRequest, "",
-	"The period has more than 5,000,000 holds. Restore a newer backup.", "该时段的冻结超过 500 万笔，请还原更新的备份。")
+	"The period has more than 5,000,000 holds. Give the time of the backup with --since, or restore a newer backup.",
+	"该时段的冻结超过 500 万笔，请用 --since 指定备份的时间，或还原更新的备份。")
 
-// task names a hold, a wallet's grant, or a premium.
+// task names a hold, a wallet's grant, a premium's payment, or a suspense item.
 type task struct {
 	id      string
 	account string // the person number
@@ -43,6 +44,7 @@ type period struct {
 	older    []task // the newest holds from before the period
 	wallets  []task
 	premiums []task
+	returns  []task          // the suspense items of released money that were returned in the period
 	returned map[string]bool // the holds and wallets whose suspense items were returned in the period
 }
 
@@ -92,6 +94,9 @@ func (p *period) addReturn(v ledger.View, key string) error {
 	back, err := v.SuspenseReturn(strings.TrimPrefix(key, ledger.PartReturned))
 	if back != nil && !back.EndedAt().Before(p.since) {
 		p.returned[(&ledger.Irregular{ID: back.Item}).HoldID()] = true
+		if back.Done && strings.HasSuffix(back.Item, ledger.ReleaseSuffix) {
+			p.returns = append(p.returns, task{id: back.Item, at: back.EndedAt()})
+		}
 	}
 	return err
 }
@@ -127,7 +132,7 @@ func (p *period) addWallet(v ledger.View, id string) error {
 		return errors.Join(err, unread)
 	}
 	if c.Call != 0 || max(c.Changed, p.loss.Changed.Unix()) >= p.since.Unix() || p.returned[id] {
-		p.wallets = append(p.wallets, task{id: id, account: string(g.Payer)})
+		p.wallets = append(p.wallets, task{id: id, account: string(g.Payer), at: time.Unix(c.Changed, 0)})
 	}
 	return nil
 }
@@ -141,9 +146,9 @@ func (p *period) addPremium(v ledger.View, key string) error {
 	if paid == nil {
 		return err
 	}
-	isRecent := premium.State.IsOpen() || !ledger.LastChange(paid.StateChanges, paid.Created).Before(p.since)
-	if isRecent && ledger.FindPremiumPayment(v.State, key) == paid.ID {
-		p.premiums = append(p.premiums, task{id: key, account: premium.Person})
+	changed := ledger.LastChange(paid.StateChanges, paid.Created)
+	if premium.State.IsOpen() || !changed.Before(p.since) {
+		p.premiums = append(p.premiums, task{id: paid.ID, account: premium.Person, at: changed})
 	}
 	return nil
 }

@@ -1,14 +1,21 @@
 package corerepair
 
-// This file registers the premiums of a period again.
+// This file finds the premiums whose registration the core system has lost, and registers them again.
 
 import (
+	"cmp"
 	"context"
+	"slices"
+	"sync"
 
 	"gongji/adapters"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
+
+// premiumDaysMax is how many days a premium's payment can stay open.
+const premiumDaysMax = 7
 
 type premium struct {
 	*ledger.PremiumRecord
@@ -17,31 +24,112 @@ type premium struct {
 	register adapters.Premiums
 }
 
-// readPremium returns nil if the core system registers no premiums.
-func (r *Repairer) readPremium(t task) (*premium, error) {
+// readRegistered returns the premium that a payment has registered, or nil. That of a refunded payment is nil too,
+// because the agency then withdraws the registration.
+func readRegistered(v ledger.View, paymentID string) (*ledger.PremiumRecord, error) {
+	key, counts := v.State.Get(ledger.RegisterKey(ledger.KeyPremiumOf, paymentID))
+	if !counts {
+		return nil, nil //nolint:nilnil // There is none.
+	}
+	p, err := v.Premium(string(key))
+	if p == nil || !p.Registered || p.PaymentID != paymentID {
+		return nil, err
+	}
+	return p, nil
+}
+
+// readPremium returns nil if the core system need not have the premium of a payment.
+func (r *Repairer) readPremium(paymentID string) (*premium, error) {
 	register, ok := r.Core.(adapters.Premiums)
-	who, err := r.openPerson(t.account)
-	if err != nil || !ok || !r.Core.Capabilities().Premiums {
+	record, err := leader.FindInOwnState(r.Log, r.Ledger, readRegistered, paymentID)
+	if record == nil || !ok || !r.Core.Capabilities().Premiums {
 		return nil, err
 	}
-	record, err := leader.FindInOwnState(r.Log, r.Ledger, ledger.View.Premium, t.id)
-	if record == nil {
+	who, err := r.openPerson(record.Person)
+	if err != nil {
 		return nil, err
 	}
-	return &premium{PremiumRecord: record, who: who, register: register}, err
+	return &premium{PremiumRecord: record, who: who, register: register}, nil
+}
+
+// findLostPremium returns the premium of a payment if the core system has it as unpaid, and otherwise nil. A rejection
+// of the person proves no loss.
+func (r *Repairer) findLostPremium(ctx context.Context, paymentID string) (*premium, error) {
+	p, err := r.readPremium(paymentID)
+	if p == nil {
+		return nil, err
+	}
+	isPaid, err := p.register.PremiumPaid(ctx, p.who, string(p.Purpose), p.Year)
+	if isPaid || adapters.ReasonOf(err) != "" {
+		p, err = nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// findPremiumGap returns an empty gap unless the core system has lost the premium of a payment.
+func (r *Repairer) findPremiumGap(ctx context.Context, paymentID string) (ledger.CoreGap, error) {
+	gap := ledger.CoreGap{Ref: paymentID}
+	err := r.retry(ctx, func(ctx context.Context) error {
+		p, failed := r.findLostPremium(ctx, paymentID)
+		if p != nil {
+			gap.Other = p.Amount
+		}
+		return failed
+	})
+	return gap, err
+}
+
+// ListLostPremiums returns a gap for each premium of a day whose registration the core system lacks.
+func (r *Repairer) ListLostPremiums(ctx context.Context, job *leader.Job, day date.Date) ([]ledger.CoreGap, error) {
+	var tasks []task
+	in := r.Ledger.InForce()
+	err := r.scanKeys(ctx, job, ledger.RegisterKey(ledger.KeyPremiumOf), func(v ledger.View, key string) error {
+		id := ledger.LastPart(key)
+		made := ledger.IDTime(id)
+		if age := day - date.Of(made); age < 0 || age > premiumDaysMax || made.Before(in.CoreLoss.Changed) {
+			return nil
+		}
+		paid, unread := v.Payment(id)
+		if paid != nil && date.Of(ledger.LastChange(paid.StateChanges, paid.Created)) == day {
+			tasks = append(tasks, task{id: id, account: id})
+		}
+		return unread
+	})
+	var mu sync.Mutex
+	var gaps []ledger.CoreGap
+	check := func(ctx context.Context, t task) error {
+		gap, failed := r.findPremiumGap(ctx, t.id)
+		mu.Lock()
+		defer mu.Unlock()
+		if !gap.IsEmpty() {
+			gaps = append(gaps, gap)
+		}
+		return failed
+	}
+	for page := range slices.Chunk(tasks, max(r.CoreCalls/4, 1)) { // The other connections stay free for payments.
+		if err = cmp.Or(err, r.workOnPage(ctx, page, check), job.Yield(ctx, len(page))); err != nil {
+			break
+		}
+	}
+	return gaps, err
 }
 
 func (r *run) repairPremium(ctx context.Context, t task) error {
-	p, err := r.readPremium(t)
+	p, err := r.readPremium(t.id)
 	if p == nil {
 		return err
 	}
-	purpose, gap := string(p.Purpose), ledger.CoreGap{Ref: p.PaymentID}
+	purpose, gap, wasLost := string(p.Purpose), ledger.CoreGap{Ref: p.PaymentID}, false
 	err = r.move(ctx, p.PaymentID, func(ctx context.Context) error {
 		// A rejection of the person would use up the reference.
-		if _, failed := p.register.PremiumPaid(ctx, p.who, purpose, p.Year); failed != nil {
+		isPaid, failed := p.register.PremiumPaid(ctx, p.who, purpose, p.Year)
+		if failed != nil {
 			return failed
 		}
+		wasLost = wasLost || !isPaid
 		return p.register.PayPremium(ctx, adapters.Call{Ref: p.PaymentID}, p.who, purpose, p.Year, p.Amount.Fen())
 	})
 	switch reason := adapters.ReasonOf(err); {
@@ -49,6 +137,13 @@ func (r *run) repairPremium(ctx context.Context, t task) error {
 		return r.propose(ctx, &ledger.RaiseAlarm{What: ledger.AlarmPremiumTwice, ID: p.PaymentID})
 	case err != nil && reason != adapters.ReasonConflict: // After a conflict, it is registered under an earlier name.
 		gap.Other = p.Amount
+	case wasLost: // The system may remember the reference of a registration that the agency has withdrawn.
+		if gap, err = r.findPremiumGap(ctx, t.id); err != nil {
+			return err
+		}
+	}
+	if gap.IsEmpty() && (wasLost || r.isRecent(t.at)) {
+		r.confirm(ledger.CoreMark{Premium: t.id})
 	}
 	r.note(func(report *ledger.ReportRepair) { report.Gaps = append(report.Gaps, gap) })
 	return ctx.Err()

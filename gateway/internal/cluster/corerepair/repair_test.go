@@ -179,16 +179,12 @@ func TestSettledDebtIsNotCollectedAgain(t *testing.T) {
 		w.wantAlarms(ledger.AlarmCoreLacks, map[string]money.Amount{regiontest.HoldOf(id): 100_00})
 		w.wantDaysAgree(day)
 		w.core.Credit(regiontest.CorePersonOf(w.payers[0]), "wages", 500_00)
-		r := w.refund(id, 30_00)
-		passTime(5 * time.Minute)
-		if r, _ = w.serviceOf(id).Refund(w.t.Context(), r.RefundID); r.Status != "requested" || w.isStopped() {
-			w.t.Errorf("the refund is %+v", r)
-		}
 		dismiss := &ledger.ResolveAlarm{What: ledger.AlarmCoreLacks, ID: regiontest.HoldOf(id), Reason: "seen", By: "li"}
 		if _, err := w.home.Put(w.t.Context(), dismiss); err == nil {
 			w.t.Error("one operator has dismissed the missing money")
 		}
 		w.settle(w.openItems()[0])
+		w.refund(id, 30_00)
 		w.repair(since)
 		passTime(5 * time.Minute)
 		w.wantBalance(500_00)

@@ -16,6 +16,7 @@ import (
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/record"
 )
 
 // probeWait limits the wait for a core system that reads but cannot write. Its probe can also fail until a hold passes.
@@ -23,7 +24,7 @@ const probeWait = time.Minute
 
 var (
 	errStopped = errors.New("corerepair: the repair has been stopped")
-	errTooLate = errors.New("corerepair: many older movements are missing too: repair again with an earlier --since")
+	errTooLate = errors.New("corerepair: many older movements are missing too: repair again, without --since or with an earlier one")
 )
 
 // step is one pass over a list of tasks.
@@ -45,6 +46,7 @@ type run struct {
 	// repeated and agreed are the newest movements that the repair has made, and that it has found.
 	repeated, agreed ledger.CoreMark
 	report           ledger.ReportRepair // of the current page
+	confirmed        []ledger.CoreMark   // the page's writes that another loss could take
 }
 
 // Run finishes the approved repair, if there is one. It returns when the repair has ended, or when ctx ends.
@@ -113,10 +115,13 @@ func (r *run) makePass(ctx context.Context, job *leader.Job, p *period) error {
 		{p.wallets, r.repairWallet}, {p.holds, r.repairSurviving}, {p.holds, r.repairMissing}, {p.premiums, r.repairPremium},
 	} {
 		for page := range slices.Chunk(s.tasks, pageMax) {
-			r.report = ledger.ReportRepair{Revision: r.revision}
+			r.report, r.confirmed = ledger.ReportRepair{Revision: r.revision}, nil
 			err := r.workOnPage(ctx, page, s.work)
 			if err == nil && len(r.report.Gaps)+len(r.report.Covers) > 0 {
 				err = r.propose(ctx, &r.report)
+			}
+			if err == nil && len(r.confirmed) > 0 && r.Ledger.InForce().Format >= ledger.FormatResults {
+				err = r.propose(ctx, &ledger.MarkCore{Confirmed: r.confirmed})
 			}
 			if err = cmp.Or(err, job.Yield(ctx, len(page))); err != nil {
 				return err
@@ -139,6 +144,20 @@ func (r *run) note(add func(*ledger.ReportRepair)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	add(&r.report)
+}
+
+// confirm adds the mark of a write, because the marks from before the repair no longer count.
+func (r *run) confirm(m ledger.CoreMark) {
+	r.note(func(*ledger.ReportRepair) {
+		if m != (ledger.CoreMark{}) && len(r.confirmed) < record.ListMax {
+			r.confirmed = append(r.confirmed, m)
+		}
+	})
+}
+
+// isRecent reports whether a write may not have been read back before the repair.
+func (r *run) isRecent(at time.Time) bool {
+	return r.Ledger.InForce().CoreLoss.LastRepair().Began.Sub(at) < 2*readBackAfter
 }
 
 // await repeats a call until it succeeds, or until ctx ends.

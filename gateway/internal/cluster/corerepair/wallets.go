@@ -33,7 +33,7 @@ func (r *Repairer) examineWallet(
 ) (*wallet, error) {
 	w := &wallet{facts: ledger.CoverFacts{GrantID: t.id}}
 	c, err := leader.FindInOwnState(r.Log, r.Ledger, ledger.View.Cover, t.id)
-	for number := 1; c != nil && number <= c.Number && err == nil; number++ {
+	for number := 1; c != nil && number <= c.Number && err == nil; number = findNextNumber(c, number) {
 		ref := ledger.FormatReserveRef(t.id, number)
 		var found adapters.Hold
 		found, err = status(ctx, ref)
@@ -55,6 +55,16 @@ func (r *Repairer) examineWallet(
 	return w, err
 }
 
+// findNextNumber leaves out the references that a recovery has skipped. Only the first few of those can belong to
+// delayed calls of the old nodes.
+func findNextNumber(c *ledger.Cover, number int) int {
+	const delayedMax = 8
+	if slices.Contains(c.Skipped, ledger.CoverHold{Number: number - delayedMax}) {
+		return number - delayedMax + ledger.CoverNumberSkip + 1
+	}
+	return number + 1
+}
+
 func (r *run) repairWallet(ctx context.Context, t task) error {
 	w, err := r.examineWallet(ctx, t, r.awaitStatus)
 	if err != nil {
@@ -70,10 +80,26 @@ func (r *run) repairWallet(ctx context.Context, t task) error {
 			return err
 		}
 	}
+	if r.isRecent(t.at) {
+		r.confirmWallet(w)
+	}
 	if w.differs {
 		r.note(func(report *ledger.ReportRepair) { report.Covers = append(report.Covers, w.facts) })
 	}
 	return nil
+}
+
+// confirmWallet marks the open backing holds, and the last one that was released.
+func (r *run) confirmWallet(w *wallet) {
+	for _, h := range w.facts.Open {
+		r.confirm(ledger.CoreMark{Placed: ledger.FormatReserveRef(w.facts.GrantID, h.Number)})
+	}
+	for _, h := range slices.Backward(w.ended) {
+		if h.found.State == adapters.HoldReleased {
+			r.confirm(ledger.CoreMark{Ended: h.record.ID})
+			return
+		}
+	}
 }
 
 // describeBacking dates the release of a backing hold by its alarm, if it has one. The log has no other time, and the

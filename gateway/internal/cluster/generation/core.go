@@ -152,7 +152,7 @@ func (k *Keeper) verifyCore(ctx context.Context, p Place, isForced bool) error {
 		return nil
 	}
 	if in := k.Ledger.InForce(); in.CoreLoss.IsRepairing() {
-		return k.awaitRepair(ctx, p, in)
+		return k.awaitRepair(ctx, in)
 	}
 	err := k.compareCore(ctx, p, next)
 	if err != nil && !errors.Is(err, errOtherCore) {
@@ -175,7 +175,7 @@ func (k *Keeper) compareCore(ctx context.Context, p Place, finding *coreFinding)
 		return err
 	}
 	e := finding.expected
-	lacks, err := k.findLoss(ctx, p, e)
+	lacks, err := k.findLoss(ctx, e)
 	// A system that has the newest hold is the right one, and so is one that operators have approved for a repair.
 	// Any system can know a hold from its release.
 	isReleased := e.placed == e.mark.Ended && e.mark.Captured == 0
@@ -268,14 +268,16 @@ func readFirstHold(v ledger.View) ([]string, error) {
 	return refs, err
 }
 
-// readAllHolds samples the newest hold of a payment and one hold of a wallet. It does not count a hold that still waits
-// for its payer's account, because no money can have moved for it.
+// readAllHolds samples the oldest and the newest hold of a payment, and one hold of a wallet. It does not count a hold
+// that still waits for its payer's account, because no money can have moved for it.
 func readAllHolds(v ledger.View) (*knownHolds, error) {
 	known := &knownHolds{}
-	var newest *ledger.HoldRecord
+	var ends []*ledger.HoldRecord // the oldest and the newest
 	err := v.Holds(func(h *ledger.HoldRecord) bool {
-		if isConfirmed(h) && (newest == nil || h.Placed.After(newest.Placed)) {
-			newest = h
+		if isConfirmed(h) {
+			ends = append(ends, h)
+			slices.SortFunc(ends, func(a, b *ledger.HoldRecord) int { return a.Placed.Compare(b.Placed) })
+			ends = append(ends[:1], ends[len(ends)-1])
 		}
 		if h.InCore && (h.Checked && !h.State.Final() || h.Refunding > 0) {
 			known.addUnfinished(h.ID)
@@ -294,8 +296,8 @@ func readAllHolds(v ledger.View) (*knownHolds, error) {
 	if err = errors.Join(err, known.addPremiums(v)); err != nil {
 		return nil, err
 	}
-	if newest != nil {
-		known.samples = append(known.samples, newest.ID)
+	for _, h := range ends {
+		known.samples = append(known.samples, h.ID)
 	}
 	return known, nil
 }

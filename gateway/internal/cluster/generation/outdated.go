@@ -20,7 +20,8 @@ import (
 // expectation is what the state says about the core system.
 type expectation struct {
 	mark   ledger.CoreMark
-	placed string // the newest hold
+	placed string          // the newest hold
+	newest ledger.CoreMark // the newest write of any kind
 	blank  bool
 	loss   ledger.CoreLoss
 }
@@ -30,8 +31,8 @@ func readExpectation(v ledger.View) (*expectation, error) {
 	mark, err := v.CoreMark()
 	blank, failed := v.IsBlank()
 	loss, unread := state.Value[ledger.CoreLoss](v.State, state.KeyMeta, ledger.MetaCoreLoss)
-	e := &expectation{mark, mark.Placed, blank, loss}
-	if err = errors.Join(err, failed, unread); err != nil || e.placed != "" || mark.Reset {
+	e := &expectation{mark: mark, placed: mark.Placed, blank: blank, loss: loss}
+	if err = errors.Join(err, failed, unread, e.readNewest(v)); err != nil || e.placed != "" || mark.Reset {
 		return e, err
 	}
 	var newest *ledger.HoldRecord
@@ -42,6 +43,17 @@ func readExpectation(v ledger.View) (*expectation, error) {
 		return true
 	}})
 	return e, err
+}
+
+func (e *expectation) readNewest(v ledger.View) error {
+	if e.mark.Writes == 0 {
+		return nil
+	}
+	w, err := state.Value[ledger.CoreWrite](v.State, state.KeyLife, ledger.CoreWriteKey(e.mark.Writes-1))
+	if w.At.After(e.loss.LastDecision()) {
+		e.newest = w.Mark
+	}
+	return err
 }
 
 // passedMarks are what earlier checks have found. Calls to an outdated system replace the state's mark, so the next
@@ -60,7 +72,7 @@ func (e *expectation) listMarks() (ledger.CoreMark, ledger.CoreMark) {
 // compareNewest accepts a core system that lacks something only if operators have declared it.
 func (k *Keeper) compareNewest(ctx context.Context, p Place, finding *coreFinding, lacks ledger.CoreMark) error {
 	e := finding.expected
-	missing := cmp.Or(lacks.Placed, lacks.Ended)
+	missing := cmp.Or(lacks.Placed, lacks.Ended, lacks.Voided, lacks.Returned, lacks.Premium)
 	mismatch := p.describeOutdated(missing, k.Ledger.InForce())
 	if missing == "" && e.placed == "" && e.mark.Fenced && !e.blank {
 		g, unread := p.readGeneration(ctx)
@@ -88,21 +100,21 @@ func (k *Keeper) compareNewest(ctx context.Context, p Place, finding *coreFindin
 
 // findLoss returns the first mark that the core system lacks, or the zero value. Payments may be waiting, so it queries
 // all marks at the same time.
-func (k *Keeper) findLoss(ctx context.Context, p Place, e *expectation) (ledger.CoreMark, error) {
+func (k *Keeper) findLoss(ctx context.Context, e *expectation) (ledger.CoreMark, error) {
 	passed := &k.core.passed
 	if passed.revision != e.loss.Revision {
 		*passed = passedMarks{revision: e.loss.Revision}
 	}
 	placed, ended := e.listMarks()
 	// The first missing mark is stored. A capture comes early, because no delayed release can satisfy it.
-	marks := []ledger.CoreMark{e.loss.Lacks, passed.capture, ended, placed, passed.ended, passed.placed}
+	marks := []ledger.CoreMark{e.loss.Lacks, passed.capture, ended, placed, e.newest, passed.ended, passed.placed}
 	isMissing := make([]bool, len(marks))
 	var calls errgroup.Group
 	for i, mark := range marks {
-		if slices.Index(marks, mark) == i {
+		if slices.Index(marks, mark) == i && mark != (ledger.CoreMark{}) {
 			calls.Go(func() error {
 				var err error
-				isMissing[i], err = p.isMissing(ctx, mark)
+				isMissing[i], err = k.IsMissing(ctx, mark)
 				return err
 			})
 		}
@@ -122,28 +134,13 @@ func (k *Keeper) storeLoss(ctx context.Context, e *expectation, lacks ledger.Cor
 }
 
 // awaitRepair stops all other calls while a repair runs. A gateway that was restored from a backup of that time cannot
-// continue the repair, because it may have lost the operators' later decisions.
-func (k *Keeper) awaitRepair(ctx context.Context, p Place, in ledger.InForce) error {
+// continue the repair, because it may have lost the operators' later decisions. It stays stopped until the next one.
+func (k *Keeper) awaitRepair(ctx context.Context, in ledger.InForce) error {
 	if !in.History.InRecovery() {
 		return errRepairing
 	}
-	interrupted := p.describeOutdated(ledger.InterruptedRepair, in)
-	if !k.NewCore() {
-		return interrupted
-	}
-	return cmp.Or(k.proposeMark(ctx, &ledger.MarkCore{Forget: new(ledger.CoreMark)}), interrupted)
-}
-
-// isMissing reports whether the core system lacks the one hold of a mark, or has it in an earlier state.
-func (p Place) isMissing(ctx context.Context, m ledger.CoreMark) (bool, error) {
-	if m.Placed+m.Ended == "" {
-		return false, nil
-	}
-	h, err := p.Records.Status(ctx, m.Placed+m.Ended)
-	if m.Placed != "" {
-		return h.Held == 0 && h.State != adapters.HoldReleased, err
-	}
-	return h.State == adapters.HoldOpen || h.Captured < m.Captured.Fen() || h.Refunded < m.Refunded.Fen(), err
+	end := &ledger.MarkCore{Lacks: &ledger.CoreMark{Placed: ledger.InterruptedRepair}, Revision: in.CoreLoss.Revision}
+	return cmp.Or(k.proposeMark(ctx, end), errRepairing)
 }
 
 // noteFenced records that the core system has the region's history.

@@ -4,6 +4,7 @@ package generation
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 
 	"gongji/gateway/internal/fsm/ledger"
@@ -111,13 +112,20 @@ func unfinishedInCore(count int) error {
 var errRepairing = bilingual.Errorf("the core system is being repaired: payments continue when the repair has ended",
 	"核心系统正在修复：修复结束后支付将自动恢复")
 
-// describeOutdated advises new_core during a recovery, which must end before a repair can begin.
+// ErrRepairable means that the core system is the region's own, and lacks movements that a repair can repeat.
+var ErrRepairable = fmt.Errorf("%w", errOtherCore)
+
+// describeOutdated advises new_core if no repair can follow. Before FormatResults, a recovery cannot end without it.
 func (p Place) describeOutdated(missing string, in ledger.InForce) error {
-	if p.HasHolds && !in.History.InRecovery() {
+	step := bilingual.Format("run gateway core repair", "执行 gateway core repair")
+	if in.History.InRecovery() {
+		step = bilingual.Format("finish the recovery and run gateway core repair", "先完成恢复处理，再执行 gateway core repair")
+	}
+	if p.HasHolds && (!in.History.InRecovery() || in.Format >= ledger.FormatResults) {
 		return bilingual.Errorf("%w or their newest changes (%s), so it may be an outdated copy: point adapter at the "+
-			"current system or, if that data is lost, run gateway core repair (see docs/operations/recovery.md)",
-			"%.0w核心系统缺少最新的记录（%s），可能是过期的副本：请将 adapter 指向当前系统；如数据确已丢失，请执行 gateway core repair",
-			errOtherCore, missing)
+			"current system or, if that data is lost, %s (see docs/operations/recovery.md)",
+			"%.0w核心系统缺少最新的记录（%s），可能是过期的副本：请将 adapter 指向当前系统；如数据确已丢失，请%s",
+			ErrRepairable, missing, step)
 	}
 	return bilingual.Errorf("%w or their newest changes (%s), so it may be an outdated copy: point adapter at the "+
 		"current system or, if that data is lost, set new_core to today's date in Beijing (see docs/operations/recovery.md)",

@@ -56,6 +56,7 @@ type coreReading struct {
 	orphans []string                      // the references of the backing holds of lost wallets
 	// unreleased has the open backing holds of lost wallets, by grant.
 	unreleased map[string][]ledger.CoverHold
+	outdated   map[string]bool // the wallets of which the core system lacks a backing hold that the backup has
 }
 
 // holdClues is what the entries, the list of open holds and the backup say about a reference.
@@ -68,7 +69,8 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 	if r.Core == nil {
 		return nil
 	}
-	if err := r.CheckCore(ctx); err != nil {
+	loss, err := r.admitCore(ctx)
+	if err != nil {
 		return err
 	}
 	wait, err := r.fenceCore(ctx, history)
@@ -78,8 +80,8 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 	leader.Pause(ctx, wait)
 	c := &coreReading{
 		Rebuilder: r, found: found, refs: map[string]*holdClues{}, placed: map[string][]ledger.CoverHold{},
-		unreleased: map[string][]ledger.CoverHold{},
-		job:        leader.BeginJob(r.Log, "recovery from the core system", "从核心系统恢复"),
+		unreleased: map[string][]ledger.CoverHold{}, outdated: map[string]bool{},
+		job: leader.BeginJob(r.Log, "recovery from the core system", "从核心系统恢复"),
 	}
 	defer c.job.End()
 	since := history.LostFrom.Add(-coreClockSlack)
@@ -106,7 +108,16 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 	if err = c.readSuspenseReturns(ctx); err != nil {
 		return err
 	}
-	return c.readNotes(ctx)
+	if loss.IsRecovering {
+		c.dropOutdatedWallets()
+	}
+	if err = cmp.Or(c.readNotes(ctx), c.markNewest(ctx)); err != nil {
+		return err
+	}
+	if r.Ledger.InForce().CoreLoss.Revision != loss.Revision {
+		return errCoreChanged
+	}
+	return nil
 }
 
 // fenceCore records the generation at the core system. It returns how long old nodes may still move money after that.
@@ -358,6 +369,9 @@ func (c *coreReading) addCoverHold(grantID string, number int, status adapters.H
 	})
 	if err != nil {
 		return err
+	}
+	if status.State == adapters.HoldNone && isConfirmed(cover, number) {
+		c.outdated[grantID] = true
 	}
 	h := ledger.CoverHold{Number: number, Amount: money.Amount(status.Held)}
 	if cover == nil {

@@ -53,6 +53,8 @@ type Rebuilder struct {
 	Core   adapters.Core // nil with a Book
 	// CheckCore returns an error if Core is not the system that has the region's holds.
 	CheckCore func(ctx context.Context) error
+	// IsMissing reports whether Core lacks the write of a mark. Without it, the recovery looks for no loss.
+	IsMissing func(ctx context.Context, mark ledger.CoreMark) (bool, error)
 	// FindAccount looks up a stored identity in Core.
 	FindAccount func(ctx context.Context, sealed []byte) (ledger.Facts, error)
 	// Archives has the messages that have left the state.
@@ -123,6 +125,9 @@ func (r *Rebuilder) rebuildFrom(
 			report.Removed, found, err = true, &facts{}, nil
 		}
 		report.Restarted = found.restarted
+		if err == nil {
+			err = r.findCoreLoss(ctx, found)
+		}
 	}
 	if err == nil {
 		err = r.proposeFacts(ctx, report, found)

@@ -22,4 +22,6 @@ type ReturnResult struct {
 	Call     refund.Action
 	Refused  string // an adapters.Reason; empty: done
 	Final    bool   // the core remembers its refusals
+	// Offset is the part that was not credited, because the core system lacks its debit. It is 0 before FormatResults.
+	Offset money.Amount `record:"rare"`
 }

@@ -3,7 +3,6 @@ package ledger
 // This file has the records and commands about a core system that has lost confirmed movements (R-46).
 
 import (
-	"slices"
 	"time"
 
 	"gongji/gateway/internal/domain/money"
@@ -37,6 +36,8 @@ type CoreLoss struct { //nolint:recvcheck // InForce returns it by value, and on
 	Changed  time.Time
 	Accepted time.Time    // the last use of new_core
 	Repairs  []CoreRepair // oldest first
+	// IsRecovering means that a recovery has continued in spite of Lacks, because a repair can follow it.
+	IsRecovering bool `record:"rare"`
 }
 
 // CoreRepair is one approved run of gateway core repair.
@@ -62,17 +63,6 @@ func (l CoreLoss) IsRepairing() bool { return len(l.Repairs) > 0 && l.LastRepair
 
 // LastExcuse returns the time before which a movement can be missing from the core system although nothing is lost.
 func (l CoreLoss) LastExcuse() time.Time { return Latest(l.Changed, l.Accepted) }
-
-// Extend moves the start of a period back if the period includes an earlier repair. A backup from before that repair
-// also lacks the older movements that it has repeated.
-func (l CoreLoss) Extend(since time.Time) time.Time {
-	for _, r := range slices.Backward(l.Repairs) {
-		if !r.Ended.Before(since) && r.Since.Before(since) {
-			since = r.Since
-		}
-	}
-	return since
-}
 
 // CoreLack reads the open or ended item of the kind IrregularCoreLoss of a hold, or nil.
 func (v View) CoreLack(holdID string) (*Irregular, error) {

@@ -9,6 +9,9 @@ import (
 	"gongji/gateway/internal/domain/money"
 )
 
+// CoverNumberSkip is added to a cover's references, because the core system does not list those that it has refused.
+const CoverNumberSkip = 1000
+
 // Cover is the holds in a core system outside that keep what is left of a grant's virtual limit from its payer.
 type Cover struct {
 	GrantID string
@@ -36,6 +39,8 @@ type Cover struct {
 	Uninsured bool `record:"rare"`
 	// Changed is when the core system last responded to a call, in Unix seconds. It is 0 before FormatBills.
 	Changed int64 `record:"rare"`
+	// Skipped has the Number after which each recovery has skipped CoverNumberSkip references, from FormatResults on.
+	Skipped []CoverHold `record:"rare"`
 }
 
 // CoverHold is one hold of a Cover.

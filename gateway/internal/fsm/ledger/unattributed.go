@@ -168,6 +168,12 @@ func (h *HoldRecord) WasCheckedHere() bool {
 	return h.Verdict != nil && h.Verdict.LimitFacts.Amount > 0
 }
 
+// IsPayerCertain reports whether this region's log, its signature or its core system names the payer of a hold.
+func (v View) IsPayerCertain(h *HoldRecord) bool {
+	_, isUnproven := v.State.Get(state.Key(state.KeyRecovery, PartUnproven+h.ID))
+	return h.WasCheckedHere() || h.Account != "" && !isUnproven
+}
+
 // IsUnattributed reports whether a recovered hold has or had money of an account that is not known.
 func (h *HoldRecord) IsUnattributed() bool {
 	return h.Account == "" && (h.Captured > 0 || !h.State.Final() && !h.Placed.IsZero())

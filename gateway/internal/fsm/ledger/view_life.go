@@ -27,6 +27,7 @@ const (
 	PartKept       = "k" // see KeptKey
 	PartReturned   = "b" // suspense item → SuspenseReturn
 	PartUnreturned = "u" // reference of a hold → nothing: its KeepUnreturned has been applied
+	PartCoreWrite  = "w" // see CoreWriteKey
 )
 
 // Departure returns the mark of a person who has moved away or died, or of a replaced identity number.

@@ -1010,6 +1010,9 @@ func (r *ReturnResult) Walk(c *record.Coder) {
 	record.Int(c, &r.Call)
 	record.Str(c, &r.Refused)
 	c.Bool(&r.Final)
+	if r.Offset != 0 || c.IsReading() {
+		record.Int(c, &r.Offset)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1803,6 +1806,9 @@ func (r *CoreLoss) Walk(c *record.Coder) {
 	c.Time(&r.Changed)
 	c.Time(&r.Accepted)
 	record.List(c, &r.Repairs)
+	if r.IsRecovering || c.IsReading() {
+		c.Bool(&r.IsRecovering)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1869,20 +1875,47 @@ func (r *CoreMark) Walk(c *record.Coder) {
 	record.Int(c, &r.Refunded)
 	c.Bool(&r.Fenced)
 	c.Bool(&r.Reset)
+	if r.Refund != "" || r.Voided != "" || r.Returned != "" || r.Premium != "" || r.Writes != 0 || c.IsReading() {
+		record.Str(c, &r.Refund)
+	}
+	if r.Voided != "" || r.Returned != "" || r.Premium != "" || r.Writes != 0 || c.IsReading() {
+		record.Str(c, &r.Voided)
+	}
+	if r.Returned != "" || r.Premium != "" || r.Writes != 0 || c.IsReading() {
+		record.Str(c, &r.Returned)
+	}
+	if r.Premium != "" || r.Writes != 0 || c.IsReading() {
+		record.Str(c, &r.Premium)
+	}
+	if r.Writes != 0 || c.IsReading() {
+		c.U64(&r.Writes)
+	}
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *CoreWrite) Walk(c *record.Coder) {
+	c.Sub(&r.Mark)
+	c.Time(&r.At)
 }
 
 // Walk encodes and decodes the fields in their order.
 func (r *MarkCore) Walk(c *record.Coder) {
 	c.Bool(&r.Fenced)
 	record.Opt(c, &r.Forget)
-	if r.IsOther || r.Lacks != nil || r.Revision != 0 || c.IsReading() {
+	if r.IsOther || r.Lacks != nil || r.Revision != 0 || r.IsRecovering || len(r.Confirmed) > 0 || c.IsReading() {
 		c.Bool(&r.IsOther)
 	}
-	if r.Lacks != nil || r.Revision != 0 || c.IsReading() {
+	if r.Lacks != nil || r.Revision != 0 || r.IsRecovering || len(r.Confirmed) > 0 || c.IsReading() {
 		record.Opt(c, &r.Lacks)
 	}
-	if r.Revision != 0 || c.IsReading() {
+	if r.Revision != 0 || r.IsRecovering || len(r.Confirmed) > 0 || c.IsReading() {
 		c.U64(&r.Revision)
+	}
+	if r.IsRecovering || len(r.Confirmed) > 0 || c.IsReading() {
+		c.Bool(&r.IsRecovering)
+	}
+	if len(r.Confirmed) > 0 || c.IsReading() {
+		record.List(c, &r.Confirmed)
 	}
 }
 
@@ -1896,32 +1929,35 @@ func (r *Cover) Walk(c *record.Coder) {
 	c.Bool(&r.Short)
 	record.Int(c, &r.Wait)
 	c.Time(&r.Due)
-	if len(r.TopUps) > 0 || r.ForTopUp || r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || c.IsReading() {
+	if len(r.TopUps) > 0 || r.ForTopUp || r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || c.IsReading() {
 		record.List(c, &r.TopUps)
 	}
-	if r.ForTopUp || r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || c.IsReading() {
+	if r.ForTopUp || r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || c.IsReading() {
 		c.Bool(&r.ForTopUp)
 	}
-	if r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || c.IsReading() {
+	if r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || c.IsReading() {
 		record.Int(c, &r.Floor)
 	}
-	if r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || c.IsReading() {
+	if r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || c.IsReading() {
 		record.Int(c, &r.Replaced)
 	}
-	if r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || c.IsReading() {
+	if r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || c.IsReading() {
 		record.Int(c, &r.Returning)
 	}
-	if r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || c.IsReading() {
+	if r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || c.IsReading() {
 		record.Int(c, &r.Asked)
 	}
-	if r.Retry != 0 || r.Uninsured || r.Changed != 0 || c.IsReading() {
+	if r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || c.IsReading() {
 		record.Int(c, &r.Retry)
 	}
-	if r.Uninsured || r.Changed != 0 || c.IsReading() {
+	if r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || c.IsReading() {
 		c.Bool(&r.Uninsured)
 	}
-	if r.Changed != 0 || c.IsReading() {
+	if r.Changed != 0 || len(r.Skipped) > 0 || c.IsReading() {
 		record.Int(c, &r.Changed)
+	}
+	if len(r.Skipped) > 0 || c.IsReading() {
+		record.List(c, &r.Skipped)
 	}
 }
 

@@ -23,5 +23,5 @@ func (s *Server) repairCore(w http.ResponseWriter, q *http.Request) (*change, er
 	if err != nil {
 		return nil, explainRefusal(err)
 	}
-	return &change{event: "core_repair_begun", object: in.Since.Format(time.RFC3339), command: c, request: in}, nil
+	return &change{event: "core_repair_begun", object: c.Since.Format(time.RFC3339), command: c, request: in}, nil
 }

@@ -55,7 +55,13 @@ func (r Reader) warnOfRepair(c *ledger.RepairCore) []admin.Words {
 			"注意：所填时间太晚。更早的资金变动也有缺失，且不会被重做。除非它们已经手工更正过，否则请驳回本申请，并改用早于 %s 的时间。",
 			formatMoment(c.Older)))
 	}
-	if excused := r.InForce.CoreLoss.LastExcuse(); !excused.Before(c.Since) {
+	excused := r.InForce.CoreLoss.LastExcuse()
+	if excused.Before(c.Since) && c.Since.Sub(excused) < time.Second {
+		warnings = append(warnings, say("WARNING: the period begins when new_core was used or the gateway was upgraded. "+
+			"If the database's backup is older, reject this request, and give its time with --since.",
+			"注意：该时段始于使用 new_core 或升级网关之时。如果数据库的备份更早，请驳回本申请，并用 --since 指定备份的时间。"))
+	}
+	if !excused.Before(c.Since) {
 		warnings = append(warnings, say("WARNING: the period begins before %s, when new_core was used or the gateway was "+
 			"upgraded. If the system was changed or accounts were corrected by hand in the period, that money would move twice.",
 			"注意：该时段始于 %s 之前，当时使用过 new_core 或升级了网关。如果该时段内更换过核心系统或手工更正过账户，这些资金会重复变动。",

@@ -41,6 +41,10 @@ func (r Reader) summarizeFinish() (*admin.ActSummary, error) {
 		describeLoss(h), say("A local grant that was revoked in the lost interval pays again until its platform sends the "+
 			"revocation again. Call the platforms first.",
 			"丢失时段内撤销的本地授权将恢复支付，直至平台重新发送撤销请求。请先电话通知各平台。"))
+	if r.InForce.CoreLoss.IsRecovering {
+		s.Facts = append(s.Facts, say("The core system has lost data too. This region's accounts stay stopped until two "+
+			"operators have run gateway core repair.", "核心系统也丢失了数据。在两名操作员执行 gateway core repair 之前，本统筹区的账户仍无法支付。"))
+	}
 	sources, err := r.View.Sources()
 	var sum ledger.RebuildCounts
 	var open []string

@@ -105,9 +105,8 @@ func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 		if refund.PendingCall() == 0 {
 			return false, nil
 		}
-		call := func(ctx context.Context) (state.Command, error) { return t.callForReturn(ctx, refund) }
-		traced := t.traceCall("core refund", refund.HoldID, t.awaitCapture(h, refund, call))
-		return t.callAndPropose(ctx, traced), nil
+		call := func(ctx context.Context) (state.Command, error) { return t.askRefund(ctx, h, refund) }
+		return t.callAndPropose(ctx, t.traceCall("core refund", refund.HoldID, call)), nil
 	}
 	if openErr != nil {
 		return false, nil //nolint:nilerr // The error is logged, and the record's timer requests the call again.

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"gongji/adapters"
@@ -48,6 +49,19 @@ func (t *term) runRepairs(ctx context.Context) error {
 	}
 }
 
+func (t *term) readBack(ctx context.Context) error {
+	spare := func() int { return t.s.CoreCalls - int(t.busyCalls.Load()) }
+	return (&corerepair.ReadBack{Repairer: t.s.Repairer(), CheckCore: t.s.CheckCore, SpareCalls: spare}).Run(ctx)
+}
+
+// checkForLookup is CheckCore, but lets a recovery look for the payers of the holds that an outdated system still has.
+func (s *Exchange) checkForLookup(ctx context.Context) error {
+	if in := s.Ledger.InForce(); in.CoreLoss.IsRecovering && in.History.IsPending(s.Self) {
+		return nil
+	}
+	return s.CheckCore(ctx)
+}
+
 // askCapture returns no rejection if the core system has lost the hold. The region then stops until it is repaired.
 func (t *term) askCapture(ctx context.Context, h *ledger.HoldRecord) error {
 	in := t.s.Ledger.InForce()
@@ -79,48 +93,67 @@ func (t *term) askCapture(ctx context.Context, h *ledger.HoldRecord) error {
 func (t *term) confirmLoss(ctx context.Context, h *ledger.HoldRecord, made time.Time) (ledger.CoreGap, error) {
 	t.s.DoubtCore()
 	in := t.s.Ledger.InForce()
-	isExcused := made.Before(ledger.Latest(in.CoreLoss.LastExcuse(), in.ArchivedBefore)) || !h.WasCheckedHere()
+	isExcused := made.Before(ledger.Latest(in.CoreLoss.LastExcuse(), in.ArchivedBefore)) ||
+		!h.WasCheckedHere() && h.Account == ""
 	if err := t.s.CheckCore(ctx); err != nil || isExcused {
 		return ledger.CoreGap{}, err
 	}
 	return t.s.Repairer().FindGap(ctx, h.ID)
 }
 
-// awaitCapture makes a refund wait while the core system lacks its capture, because a rejection would be permanent. If
-// two operators have ended that debt, the refund becomes a suspense item.
-func (t *term) awaitCapture(h *ledger.HoldRecord, r *ledger.ReturnRecord, call coreCall) coreCall {
-	if h == nil || r.State != refund.ReturnRequested || !corerepair.IsPossible(t.s.Core) {
-		return call
+// askRefund makes the call that a refund waits for. It waits while the core system lacks the capture, because a
+// rejection would be permanent.
+func (t *term) askRefund(ctx context.Context, h *ledger.HoldRecord, r *ledger.ReturnRecord) (state.Command, error) {
+	if h == nil || !corerepair.IsPossible(t.s.Core) {
+		return t.callForReturn(ctx, r, 0)
 	}
-	return func(ctx context.Context) (state.Command, error) {
-		found, err := t.s.Core.Status(ctx, h.ID)
-		if err != nil {
-			return nil, err
-		}
-		if found.Captured >= h.Captured.Fen() {
-			return call(ctx)
-		}
-		lack, err := leader.ReadOwnState(t.s.Log, t.s.Ledger, func(v ledger.View) (*ledger.Irregular, error) {
-			return v.CoreLack(h.ID)
-		})
-		switch {
-		case lack != nil && lack.End != "":
-			return &ledger.ReturnResult{
-				HoldID: h.ID, RefundID: r.RefundID, Call: refund.CallRefund, Refused: string(adapters.ReasonClosed), Final: true,
-			}, nil
-		case lack != nil || err != nil:
-			return nil, errAwaitsRepair
-		}
-		gap, err := t.confirmLoss(ctx, h, h.Ended)
-		if err != nil {
-			return nil, err
-		}
-		if gap.IsEmpty() {
-			return call(ctx)
-		}
-		alarm := &ledger.RaiseAlarm{What: ledger.AlarmCoreLacks, ID: h.ID, Amount: gap.Amount()}
-		return nil, cmp.Or(t.propose(ctx, alarm), errAwaitsRepair)
+	found, err := t.s.Core.Status(ctx, h.ID)
+	if err != nil {
+		return nil, err
 	}
+	if found.Captured >= h.Captured.Fen() {
+		return t.callForReturn(ctx, r, 0)
+	}
+	lack, err := leader.FindInOwnState(t.s.Log, t.s.Ledger, ledger.View.CoreLack, h.ID)
+	switch {
+	case err != nil:
+		return nil, err
+	case lack != nil && (lack.End == "" || lack.End == ledger.EndRefunded):
+		return t.offsetRefund(ctx, h, r, lack, found)
+	case r.State != refund.ReturnRequested:
+		return t.callForReturn(ctx, r, 0)
+	case lack != nil: // Two operators have ended the debt, so the refund becomes a suspense item.
+		return &ledger.ReturnResult{
+			HoldID: h.ID, RefundID: r.RefundID, Call: refund.CallRefund, Refused: string(adapters.ReasonClosed), Final: true,
+		}, nil
+	}
+	gap, err := t.confirmLoss(ctx, h, h.Ended)
+	if err != nil {
+		return nil, err
+	}
+	if gap.IsEmpty() {
+		return t.callForReturn(ctx, r, 0)
+	}
+	alarm := &ledger.RaiseAlarm{What: ledger.AlarmCoreLacks, ID: h.ID, Amount: gap.Amount()}
+	return nil, cmp.Or(t.propose(ctx, alarm), errAwaitsRepair)
+}
+
+// offsetRefund cancels a refund against the debit that a repair could not repeat, and credits only the rest. The refunds
+// of a hold take turns, so that each retry has the same amount. An open hold still has the payer's money, so its
+// refunds wait.
+func (t *term) offsetRefund(
+	ctx context.Context, h *ledger.HoldRecord, r *ledger.ReturnRecord, lack *ledger.Irregular, found adapters.Hold,
+) (state.Command, error) {
+	refunds, err := leader.FindInOwnState(t.s.Log, t.s.Ledger, ledger.View.ReturnsOf, h.ID)
+	isEarlier := func(other *ledger.ReturnRecord) bool {
+		return other.PendingCall() != 0 && cmp.Or(other.Asked.Compare(r.Asked), cmp.Compare(other.RefundID, r.RefundID)) < 0
+	}
+	isCurrent := found.State != adapters.HoldOpen && found.Captured == (h.Captured-lack.Amount).Fen()
+	if err != nil || !isCurrent || slices.ContainsFunc(refunds, isEarlier) ||
+		t.s.Ledger.InForce().Format < ledger.FormatResults {
+		return nil, errAwaitsRepair
+	}
+	return t.callForReturn(ctx, r, min(r.Amount, lack.Amount.Less(lack.Refunded)))
 }
 
 // doubtIfUnanswered has the core system checked again after a call without a response, because it may have failed over.

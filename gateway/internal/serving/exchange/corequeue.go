@@ -131,6 +131,7 @@ func (t *term) callCore(ctx context.Context) error {
 				return err // leader.Run ignores it once the term has ended
 			})
 		}
+		t.busyCalls.Store(int64(q.busy))
 		select {
 		case id := <-t.callQueue:
 			account, err := t.accountOf(id)

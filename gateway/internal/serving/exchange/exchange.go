@@ -115,6 +115,7 @@ type Exchange struct {
 	chains  reconcile.Chains
 	settled center.Memory
 
+	watchesCore bool // CheckCore stops the calls after a loss, so the leader looks for losses
 	failedHolds failedHolds
 	openings    seenOpenings
 
@@ -143,6 +144,7 @@ type term struct {
 	queuedCalls map[string]bool
 	pending     map[[federation.IDSize]byte]pendingQuery
 	slots       answerSlots  // bounds the answers to all peers together
+	busyCalls   atomic.Int64 // calls of the queue that are in progress
 	changes     atomic.Int64 // of payments, since the last tick
 	applied     atomic.Bool  // an entry has been applied since the last look at the links
 }
@@ -176,6 +178,7 @@ func New(d Deps) (*Exchange, error) {
 	if d.HadKeyOutage == nil {
 		d.HadKeyOutage = func(time.Duration) bool { return false }
 	}
+	watchesCore := d.CheckCore != nil && d.Core != nil
 	if d.CheckCore == nil {
 		d.CheckCore = func(context.Context) error { return nil }
 	}
@@ -188,7 +191,7 @@ func New(d Deps) (*Exchange, error) {
 				"adapter contract")
 		}
 	}
-	return &Exchange{Deps: d, waiters: waitList{waiting: map[string][]chan struct{}{}}}, nil
+	return &Exchange{Deps: d, watchesCore: watchesCore, waiters: waitList{waiting: map[string][]chan struct{}{}}}, nil
 }
 
 // Run does the leader's work whenever this node leads, until ctx ends.
@@ -227,6 +230,9 @@ func (s *Exchange) runTerm(ctx context.Context) error {
 		g.Go(func() error { return t.callCore(work) })
 		g.Go(func() error { return t.queueOpenCalls(work) })
 		g.Go(func() error { return t.runRepairs(work) })
+	}
+	if s.watchesCore {
+		g.Go(func() error { return t.readBack(work) })
 	}
 	return g.Wait()
 }

@@ -85,7 +85,7 @@ func (s *Exchange) coreFacts(ctx context.Context, who person.Person) (ledger.Fac
 	if err != nil { // the region's rules have no code with which its core system could be asked
 		return ledger.Facts{}, adapters.ReasonIdentity, nil
 	}
-	err = s.CheckCore(ctx)
+	err = s.checkForLookup(ctx)
 	ctx, cancel := context.WithTimeout(ctx, s.Timing.CoreCall)
 	defer cancel()
 	var a adapters.Account

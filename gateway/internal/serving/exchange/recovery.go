@@ -35,11 +35,15 @@ func (s *Exchange) maySign(peer federation.Region) bool {
 }
 
 func (s *Exchange) makeRebuilder() *recovery.Rebuilder {
-	return &recovery.Rebuilder{
+	r := &recovery.Rebuilder{
 		Self: s.Self, Log: s.Log, Ledger: s.Ledger, Sealer: s.Sealer, Core: s.Core, Ask: s.askRecovery, Now: s.Now,
 		NewEpoch: s.NewEpoch, CoreCall: s.Timing.CoreCall, Logger: s.Logger, Leftovers: s.listLeftovers,
 		Archives: s.Archives, CheckCore: s.CheckCore, FindAccount: s.findAccount, CoreCalls: s.CoreCalls,
 	}
+	if s.watchesCore {
+		r.IsMissing = s.Repairer().IsMissing
+	}
+	return r
 }
 
 // findAccount implements recovery.Rebuilder.FindAccount.

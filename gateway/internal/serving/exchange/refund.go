@@ -9,6 +9,7 @@ import (
 	"errors"
 
 	"gongji/adapters"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -19,7 +20,11 @@ import (
 //
 // A rejection is final if the core system remembers its rejections. Otherwise a delayed earlier attempt could still
 // succeed. In that case, domain/refund/return.go next requests a void, which invalidates the refund's reference.
-func (t *term) callForReturn(ctx context.Context, r *ledger.ReturnRecord) (*ledger.ReturnResult, error) {
+//
+// offset is the part that is not credited, because the core system lacks its debit. It is usually zero.
+func (t *term) callForReturn(
+	ctx context.Context, r *ledger.ReturnRecord, offset money.Amount,
+) (*ledger.ReturnResult, error) {
 	result := &ledger.ReturnResult{
 		HoldID:   r.HoldID,
 		RefundID: r.RefundID,
@@ -33,12 +38,18 @@ func (t *term) callForReturn(ctx context.Context, r *ledger.ReturnRecord) (*ledg
 		call := adapters.Call{Ref: r.Ref(), NotAfter: r.Asked.AddDate(1, 0, 0)}
 		// For a while, an account that the core system cannot find causes a retry instead of a rejection.
 		ctx = t.awaitAccount(ctx, r.Asked)
-		err = t.s.Core.Refund(ctx, call, r.HoldID, r.Amount.Fen())
+		if offset < r.Amount {
+			err = t.s.Core.Refund(ctx, call, r.HoldID, (r.Amount - offset).Fen())
+		}
 	case refund.CallVoid:
 		err = t.s.Core.Void(ctx, adapters.Call{Ref: r.VoidRef()}, r.Ref())
 	case refund.Tell, refund.Alarm:
 		// These actions are not calls to the core system, and PendingCall never returns them.
 		return nil, errNotQuery
+	}
+	isVoidLate := result.Call == refund.CallVoid && adapters.ReasonOf(err) == adapters.ReasonCaptured
+	if result.Call == refund.CallRefund && err == nil || isVoidLate {
+		result.Offset = offset
 	}
 	if refusal, ok := errors.AsType[*adapters.RefusedError](err); ok {
 		result.Refused = string(refusal.Reason)

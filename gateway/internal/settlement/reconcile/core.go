@@ -84,7 +84,7 @@ func (r *Reconciler) CompareCore(ctx context.Context, day date.Date, file Entrie
 		}
 	}
 	if err == nil && file == nil {
-		err = c.excuseCut(ctx, job)
+		err = cmp.Or(c.excuseCut(ctx, job), c.checkPremiums(ctx, job))
 	}
 	if err != nil {
 		return nil, err

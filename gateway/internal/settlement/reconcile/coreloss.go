@@ -6,6 +6,7 @@ package reconcile
 import (
 	"cmp"
 	"context"
+	"errors"
 	"hash/maphash"
 	"log/slog"
 	"slices"
@@ -55,6 +56,21 @@ func (c *coreComparison) addRepeatedPage(v ledger.View, page []adapters.Movement
 		}
 	}
 	return nil
+}
+
+// checkPremiums adds a difference and raises an alarm for each lost registration, at most keptMax. No entry shows a
+// registration, and the money may be in another region.
+func (c *coreComparison) checkPremiums(ctx context.Context, job *leader.Job) error {
+	gaps, err := c.ListLostPremiums(ctx, job, c.day)
+	if err != nil {
+		return errors.Join(ErrCore, err)
+	}
+	for _, gap := range gaps[:min(len(gaps), keptMax)] {
+		lost := ledger.PairMovement{ID: gap.Ref, Day: c.day, Amount: gap.Amount()}
+		c.addDifference(ledger.MovementSide{Movement: lost}, ledger.PairMovement{ID: gap.Ref})
+		err = cmp.Or(err, c.propose(ctx, &ledger.RaiseAlarm{What: ledger.AlarmCoreLacks, ID: gap.Ref, Amount: lost.Amount}))
+	}
+	return err
 }
 
 // raiseLosses raises an alarm for each hold that differs, at most keptMax. It queries the hold again, because a

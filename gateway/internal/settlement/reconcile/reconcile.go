@@ -41,6 +41,8 @@ type Reconciler struct {
 	Chains   *Chains // shared by all Reconcilers of a node
 	// FindGap returns what the core system lacks of a hold. It is needed only with Core.
 	FindGap func(ctx context.Context, holdID string) (ledger.CoreGap, error)
+	// ListLostPremiums returns the premiums of a day whose registration the core system lacks.
+	ListLostPremiums func(ctx context.Context, job *leader.Job, day date.Date) ([]ledger.CoreGap, error)
 }
 
 const (

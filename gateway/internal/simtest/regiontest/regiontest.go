@@ -428,6 +428,9 @@ func (f *Federation) makeKeeper(r *Region, n *Node) (func(context.Context) error
 	n.keeper = generation.New(generation.Deps{
 		Log: n.Log, Ledger: n.Ledger, Places: []generation.Place{generation.CorePlace(core)}, Logger: n.Logger(),
 		NewCore: func() bool { return false },
+		IsMissing: func(ctx context.Context, mark ledger.CoreMark) (bool, error) {
+			return n.Exchange.Repairer().IsMissing(ctx, mark)
+		},
 	})
 	return n.keeper.CheckCore, n.keeper.DoubtCore
 }

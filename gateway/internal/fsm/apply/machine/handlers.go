@@ -177,7 +177,7 @@ var handlers = state.Handlers[*journal.Tx]{
 	state.On(rebuild.Supersede),
 	state.On(rebuild.MergeNotes),
 	state.On(rebuild.AttributeHolds),
-	state.On(payer.MarkCore),
+	state.On(rebuild.MarkCore),
 	state.On(payer.RepairCore),
 	state.On(payer.ReportRepair),
 	state.On(rebuild.BeginRecovery),

@@ -76,7 +76,7 @@ func doubtOldWallet(x *journal.Tx, id string) {
 		payer.FindWalletDoubt(x, id) != nil {
 		return
 	}
-	isNew := func(h ledger.CoverHold) bool { return h.Number > payer.CoverNumberSkip }
+	isNew := func(h ledger.CoverHold) bool { return h.Number > ledger.CoverNumberSkip }
 	d := &ledger.WalletDoubt{Cover: ledger.CoverFacts{GrantID: id}, Gap: g.Reserve.Left}
 	switch {
 	case !c.Short && !slices.ContainsFunc(c.Holds, isNew):

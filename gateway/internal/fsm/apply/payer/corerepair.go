@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -41,7 +42,7 @@ func RepairCore(x *journal.Tx, now time.Time, c *ledger.RepairCore) state.Outcom
 	}
 	changeCoreMark(x, func(m *ledger.CoreMark) { *m = ledger.CoreMark{Reset: true} })
 	ChangeCoreLoss(x, func(loss *ledger.CoreLoss) {
-		loss.Lacks = ledger.CoreMark{}
+		loss.Lacks, loss.IsRecovering = ledger.CoreMark{}, false
 		kept := loss.Repairs[max(0, len(loss.Repairs)+1-ledger.RepairsMax):]
 		loss.Repairs = slices.Concat(kept, []ledger.CoreRepair{{Since: c.Since, Began: now}})
 	})
@@ -134,7 +135,10 @@ func keepGapAlarm(x *journal.Tx, gap ledger.CoreGap) {
 	if old != nil && !old.WasCleared() && old.Amount == gap.Amount() && findLack(x, gap.Ref) == nil {
 		return
 	}
-	const reason = "gateway core repair has corrected the account"
+	replaceGapAlarm(x, gap, "gateway core repair has corrected the account")
+}
+
+func replaceGapAlarm(x *journal.Tx, gap ledger.CoreGap, reason string) {
 	closeAlarm(x, ledger.AlarmCoreLacks, gap.Ref, reason)
 	if gap.Amount() == 0 {
 		closeAlarm(x, ledger.AlarmHoldForgotten, gap.Ref, reason)
@@ -144,11 +148,34 @@ func keepGapAlarm(x *journal.Tx, gap ledger.CoreGap) {
 	x.RaiseMoneyAlarm(ledger.AlarmCoreLacks, gap.Ref, "", gap.Amount())
 }
 
+// offsetLack takes a part of a refund off the debit that the core system lacks. It reports false if that debt has
+// changed since the leader read it.
+func offsetLack(x *journal.Tx, holdID string, offset money.Amount) bool {
+	item := findLack(x, holdID)
+	if item == nil || item.End != "" || offset > item.Amount.Less(item.Refunded) || x.CoreLoss.IsRepairing() {
+		return false
+	}
+	gap := ledger.CoreGap{Ref: holdID, Capture: item.Amount, Refunds: item.Refunded}
+	if alarm := x.FindAlarm(ledger.AlarmCoreLacks, holdID); alarm != nil {
+		gap.Other = alarm.Amount.Less(gap.Amount())
+	}
+	gap.Refunds += offset
+	keepLack(x, gap)
+	replaceGapAlarm(x, gap, "a refund has canceled the missing debit")
+	return true
+}
+
 // SettleLack records that the money of an item was paid in another way, or written off. No later repair repeats it.
 func SettleLack(x *journal.Tx, item *ledger.Irregular, c *ledger.SettleIrregular) state.Outcome {
 	if x.CoreLoss.IsRepairing() {
 		return journal.RefuseState("A repair may be moving this money. Wait until it has ended. See gateway status.",
 			"修复可能正在处理该款项，请等待修复结束。请查看 gateway status。")
+	}
+	h := x.Holds.Get(item.HoldID())
+	isCrediting := h != nil && h.Refunding > 0 && item.Refunded < item.Amount && item.Amount < h.Captured
+	if isCrediting && !x.ReplaysBefore(ledger.FormatResults) {
+		return journal.RefuseState("A refund is changing this debt. Wait until it has ended. See gateway payment show.",
+			"一笔退费正在冲抵该欠款，请等待退费结束。请查看 gateway payment show。")
 	}
 	item.End, item.Ended, item.Reference = c.End, x.Now, c.Reference
 	storeLack(x, item)

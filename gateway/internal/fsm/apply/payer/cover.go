@@ -173,6 +173,9 @@ func ApplyCoverResult(x *journal.Tx, _ time.Time, r *ledger.CoverResult) state.O
 	if !x.ReplaysBefore(ledger.FormatBills) {
 		c.Changed = x.Now.Unix()
 	}
+	if r.Held == 0 { // A rejected hold has been released too.
+		MarkWrite(x, ledger.CoreMark{Ended: ledger.FormatReserveRef(c.GrantID, asked.Number)})
+	}
 	if g == nil {
 		ReleaseLostCover(x, c)
 		return state.Outcome{}
@@ -219,12 +222,16 @@ func ExpireCover(x *journal.Tx, _ time.Time, item state.Deadline) bool {
 	return true
 }
 
-// CoverNumberSkip is added to a cover's references, because the core system does not list those that it has refused.
-const CoverNumberSkip = 1000
-
 // ResetCover replaces a cover's holds by those that the core system has, and plans the next call.
 func ResetCover(x *journal.Tx, c *ledger.Cover, g *ledger.GrantRecord, f *ledger.CoverFacts) {
-	c.Number = max(c.Number, f.Number) + CoverNumberSkip
+	c.Number = max(c.Number, f.Number)
+	if !x.ReplaysBefore(ledger.FormatResults) {
+		c.Skipped = slices.DeleteFunc(c.Skipped, func(after ledger.CoverHold) bool { // A second reading has found more.
+			return after.Number < f.Number && f.Number <= after.Number+ledger.CoverNumberSkip
+		})
+		c.Skipped = ledger.AppendOnce(c.Skipped, ledger.CoverHold{Number: c.Number})
+	}
+	c.Number += ledger.CoverNumberSkip
 	replaceCover(x, c, g, f.Open)
 }
 

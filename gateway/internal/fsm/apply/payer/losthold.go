@@ -73,7 +73,8 @@ func RebuildReturn(x *journal.Tx, source federation.Region, f *ledger.RefundFact
 	case !x.ReplaysBefore(ledger.FormatWallet) && said == refund.Done && code.Code(f.Code) == code.AccountClosed:
 		r.RecoverEnd(at, refund.Failed, code.AccountClosed)
 		r.Suspend()
-	case h.InCore && source != x.Self && said == refund.Done: // the core system has not shown it
+	case h.InCore && source != x.Self && said == refund.Done && !x.CoreLoss.IsRecovering:
+		// The core system has not shown it, and no repair will repeat it.
 		RunReturnActions(x, x.Now, h, r, r.Request(x.Now, r.Amount))
 		return true
 	default:

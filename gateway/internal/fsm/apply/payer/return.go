@@ -209,18 +209,27 @@ func ApplyReturnResult(x *journal.Tx, now time.Time, c *ledger.ReturnResult) sta
 	if r == nil || h == nil || !h.InCore || r.PendingCall() != c.Call {
 		return state.Outcome{}
 	}
+	if c.Offset > 0 && !offsetLack(x, h.ID, c.Offset) {
+		return state.Outcome{}
+	}
 	rejection := adapters.Reason(c.Refused)
 	var next []refund.Action
 	switch {
 	case c.Call == refund.CallRefund && rejection == "":
-		markEnded(x, h, r.Amount)
+		if c.Offset < r.Amount {
+			markRefund(x, h, r, r.Ref())
+		}
 		next = r.OnCoreRefunded(now)
 	case c.Call == refund.CallRefund:
 		next = r.OnCoreRefused(now, refundRefusalCode(rejection), c.Final)
 	case c.Call == refund.CallVoid && rejection == "":
+		MarkWrite(x, ledger.CoreMark{Voided: r.Ref()})
 		next = r.OnCoreVoided(now)
 	case c.Call == refund.CallVoid && rejection == adapters.ReasonCaptured:
 		// The reference could not be voided, because an earlier call has refunded the money after all.
+		if !x.ReplaysBefore(ledger.FormatResults) {
+			markRefund(x, h, r, r.Ref())
+		}
 		next = r.OnCoreRefunded(now)
 	default:
 		// A delayed call may still refund the money. Voiding is retried at the refund's next deadline.

@@ -89,6 +89,9 @@ func completeSuspenseReturn(x *journal.Tx, r *ledger.SuspenseReturn) {
 		r.Ended = x.Now.Unix()
 	}
 	keepSuspenseReturn(x, r, time.Time{})
+	if ref, isRelease := strings.CutSuffix(r.Item, ledger.ReleaseSuffix); isRelease && x.Config.Book == nil {
+		MarkWrite(x, ledger.CoreMark{Returned: ref})
+	}
 	if !endIfReturned(x, r.Item) {
 		return
 	}
@@ -97,7 +100,7 @@ func completeSuspenseReturn(x *journal.Tx, r *ledger.SuspenseReturn) {
 		back.Credited = true
 		x.Returns.Put(back.Key(), back)
 		if h := x.Holds.Get(back.HoldID); h != nil && h.InCore {
-			markEnded(x, h, r.Amount)
+			markRefund(x, h, back, ledger.FormatReturnRef(r.Item, r.Attempt))
 		}
 	}
 }

@@ -67,7 +67,7 @@ func addProvenRequest(x *journal.Tx, h *ledger.HoldRecord, v *ledger.Visit) {
 }
 
 // endRecoveredHold records the end of a hold. The core system is read first, so an end that only a signature shows is
-// missing there, and is carried out again.
+// missing there. It is carried out again, unless a repair will do that.
 func endRecoveredHold(
 	x *journal.Tx, source federation.Region, h *ledger.HoldRecord, f *ledger.HoldFacts, end hold.State,
 ) []hold.Action {
@@ -80,7 +80,7 @@ func endRecoveredHold(
 	case h.State.Final() && h.Captured != f.Captured:
 		x.RaiseMoneyAlarm(ledger.AlarmRecoveryIncomplete, h.ID, federation.Region(h.Origin), max(h.Captured, f.Captured))
 	case h.State.Final():
-	case !h.InCore || source == x.Self:
+	case !h.InCore || source == x.Self || x.CoreLoss.IsRecovering:
 		h.RecoverEnd(payer.LostTime(x, f.EndedAt), end, f.Take, f.Captured)
 		payer.ReportPostedDebt(x, h, h.Amount-h.Captured)
 	case end == hold.Captured:

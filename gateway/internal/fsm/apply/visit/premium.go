@@ -248,6 +248,7 @@ func ApplyPremiumReport(x *journal.Tx, now time.Time, c *ledger.PremiumReport) s
 	case c.Finding == ledger.PremiumPaidBefore && c.Code != "" && !x.ReplaysBefore(ledger.FormatAlarms):
 		// A late response to the check before the payment may have seen this payment's own registration.
 	case rec.State == ledger.StatePaying && c.Finding == ledger.PremiumRegistered:
+		payer.MarkWrite(x, ledger.CoreMark{Premium: rec.PaymentID})
 		rec.Registered = true
 		captureRegisteredPremium(x, now, rec)
 	case rec.State == ledger.StatePaying && (c.Finding == ledger.PremiumDenied || c.Finding == ledger.PremiumPaidBefore):
