@@ -155,7 +155,7 @@ func (c *connector) connectTo(ctx context.Context, cfg *mysqldriver.Config) (*se
 	cfg = cfg.Clone()
 	cfg.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
 		var failed error
-		s.socket, failed = new(net.Dialer).DialContext(ctx, network, address)
+		s.socket, failed = (&net.Dialer{Timeout: limit}).DialContext(ctx, network, address)
 		return s.socket, failed
 	}
 	server, err := mysqldriver.NewConnector(cfg)

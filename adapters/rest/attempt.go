@@ -26,6 +26,9 @@ const (
 	headersMax = 64 << 10
 )
 
+// connectLimit is the time for a new connection with its handshake, unless an attempt may take longer.
+const connectLimit = 5 * time.Second
+
 // failure is an attempt without a valid answer. It never quotes what was sent or answered.
 type failure struct {
 	sent  bool // the core system may have carried the call out, or may do so later
@@ -47,16 +50,17 @@ func isAway(err error) bool {
 
 // newHTTP follows no redirect, unpacks nothing, and takes no proxy from the environment.
 func newHTTP(o Options) *http.Client {
-	dial := o.Dial
+	dial, limit := o.Dial, max(o.AttemptTimeout, connectLimit)
 	if dial == nil {
-		dial = (&net.Dialer{}).DialContext
+		dial = (&net.Dialer{Timeout: limit}).DialContext
 	}
 	transport := &http.Transport{
-		DialContext: dial, MaxConnsPerHost: o.ConnectionsMax, MaxIdleConnsPerHost: o.ConnectionsMax,
+		DialContext: limitDial(dial, limit), TLSHandshakeTimeout: limit,
+		MaxConnsPerHost: o.ConnectionsMax, MaxIdleConnsPerHost: o.ConnectionsMax,
 		IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: headersMax, DisableCompression: true,
 	}
 	if o.TLS != nil {
-		transport.DialTLSContext = dialTLS(dial, o.TLS)
+		transport.DialTLSContext = limitDial(dialTLS(dial, o.TLS), limit) // TLSHandshakeTimeout does not apply to it
 	}
 	return &http.Client{
 		Transport:     transport,
@@ -73,8 +77,11 @@ func newHTTP(o Options) *http.Client {
 func (c *Client) attempt(ctx context.Context, call string, body []byte, read func([]byte) error) error {
 	ctx, cancel := context.WithTimeout(ctx, c.o.AttemptTimeout)
 	defer cancel()
-	var connected atomic.Bool
-	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
+	var connected, reused atomic.Bool
+	trace := &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
+		connected.Store(true)
+		reused.Store(got.Reused)
+	}}
 	request, err := http.NewRequestWithContext(httptrace.WithClientTrace(ctx, trace), http.MethodPost, c.base+call,
 		bytes.NewReader(body))
 	if err != nil {
@@ -88,6 +95,10 @@ func (c *Client) attempt(ctx context.Context, call string, body []byte, read fun
 		}
 	}
 	err = c.exchangeHTTP(request, read)
+	if reused.Load() && errors.Is(err, context.DeadlineExceeded) {
+		// The idle connections may lead to the same frozen instance, and each of them would cost another attempt.
+		c.http.CloseIdleConnections()
+	}
 	if f, ok := errors.AsType[*failure](err); ok {
 		f.sent = f.sent && connected.Load()
 		c.o.Logger.WarnContext(ctx, "a call to the core system got no valid response",

@@ -8,9 +8,20 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"time"
 )
 
 type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
+
+// limitDial gives a dial its own deadline. net/http lets a dial outlive its request, and it counts against
+// MaxConnsPerHost until it ends.
+func limitDial(dial dialFunc, limit time.Duration) dialFunc {
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		return dial(ctx, network, addr)
+	}
+}
 
 // dialTLS makes each connection with the TLS files as they are then.
 func dialTLS(dial dialFunc, configure func() (*tls.Config, error)) dialFunc {

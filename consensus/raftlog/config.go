@@ -217,7 +217,7 @@ func (c Config) withDefaults() Config {
 		}
 	}
 	if c.Dial == nil {
-		c.Dial = (&net.Dialer{}).DialContext
+		c.Dial = (&net.Dialer{Timeout: handshakeLimit}).DialContext
 	}
 	return c
 }

@@ -93,7 +93,7 @@ func (o Options) withDefaults() (Options, error) {
 		return o, err
 	}
 	if o.Dial == nil {
-		o.Dial = (&net.Dialer{}).DialContext
+		o.Dial = (&net.Dialer{Timeout: max(o.DialTimeout, dialMax)}).DialContext
 	}
 	o.ClientID = cmp.Or(o.ClientID, "gongji")
 	o.Replication = cmp.Or(o.Replication, 1)

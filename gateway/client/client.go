@@ -157,7 +157,7 @@ func New(o Options) (*Client, error) {
 // withoutRedirects returns a copy of an HTTP client, or a new one, that follows no redirect.
 func withoutRedirects(given *http.Client) *http.Client {
 	web := http.Client{Transport: &http.Transport{
-		DialContext:         (&net.Dialer{Timeout: connectMax}).DialContext,
+		DialContext: (&net.Dialer{Timeout: connectMax}).DialContext, TLSHandshakeTimeout: connectMax,
 		MaxIdleConnsPerHost: idlePerNode, IdleConnTimeout: time.Minute,
 	}}
 	if given != nil {

@@ -198,6 +198,7 @@ func Rules() []Rule {
 		{"package-doc", checkPackageDoc},
 		{"comments-name-their-own", checkCommentNames},
 		{"plain-headers", checkHeaders},
+		{"dials-have-deadlines", checkDials},
 		{"old-formats", checkOldFormats},
 		{"todo-form", checkTodo},
 		{"changelog", checkChangelog},

@@ -28,7 +28,7 @@ type platformReconcile struct {
 }
 
 // keptConnections saves a TLS handshake for each of thousands of requests. They only read, so net/http may resend them.
-type keptConnections struct{ http.Transport }
+type keptConnections struct{ *http.Transport }
 
 // RoundTrip names the proxy in an error, as webproxy.Transport does.
 func (k *keptConnections) RoundTrip(q *http.Request) (*http.Response, error) {
@@ -50,10 +50,9 @@ func (*platformReconcile) Help() string {
 
 // Run prints each finding, and returns ErrRefused if there is a difference.
 func (c *platformReconcile) Run(ctx context.Context, p *cli.Program) error {
-	kept := &keptConnections{http.Transport{
-		Proxy:           http.ProxyFromEnvironment,
-		MaxConnsPerHost: platformbooks.Connections, MaxIdleConnsPerHost: platformbooks.Connections,
-	}}
+	kept := &keptConnections{webproxy.NewDirect(nil)}
+	kept.Proxy = http.ProxyFromEnvironment
+	kept.MaxConnsPerHost, kept.MaxIdleConnsPerHost = platformbooks.Connections, platformbooks.Connections
 	defer kept.CloseIdleConnections()
 	gateway, err := c.openClient(p, kept)
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/gateway/internal/support/webproxy"
 )
 
 // setupStateFile lies in the folder of a node that has no configuration yet.
@@ -93,7 +94,8 @@ func (c *Status) connectLocally(conf config.Config) (string, error) {
 		host = "localhost"
 	}
 	address := net.JoinHostPort(host, port)
-	transport := &http.Transport{DisableKeepAlives: true} // and no proxy
+	transport := webproxy.NewDirect(nil)
+	transport.DisableKeepAlives = true
 	c.Remote = cli.Remote{
 		Admin: "http://" + address, Session: filepath.Join(conf.DataDir, admin.ObserverTokenFile),
 	}.WithLocalClient(&http.Client{Transport: transport})

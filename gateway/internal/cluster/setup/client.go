@@ -79,7 +79,8 @@ func (s State) Join(
 func (t *AddressTest) Join(
 	ctx context.Context, s State, suite crypto.Suite, now time.Time, done bool,
 ) (*Release, bilingual.Text, error) {
-	direct := &http.Transport{DisableKeepAlives: true, TLSClientConfig: s.pinIssuer(now)}
+	direct := webproxy.NewDirect(s.pinIssuer(now))
+	direct.DisableKeepAlives = true
 	a, err := s.callIssuer(ctx, direct, done, t.report)
 	if err != nil {
 		t.report.List = ""

@@ -21,6 +21,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/gateway/internal/support/webproxy"
 )
 
 const (
@@ -104,8 +105,13 @@ func (c *checker) makeClient() error {
 		own, err = textfile.ReadKeyPair(c.TLSCertFile, c.TLSKeyFile)
 		c.leaf = own.Leaf
 	}
+	direct := webproxy.NewDirect(secured)
+	direct.DisableKeepAlives = true
+	if c.Dial != nil {
+		direct.DialContext = c.Dial
+	}
 	c.http = &http.Client{
-		Transport: &http.Transport{DialContext: c.Dial, TLSClientConfig: secured, DisableKeepAlives: true},
+		Transport: direct,
 		Timeout:   answerWait, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	return err

@@ -18,6 +18,8 @@ import (
 	resourcepb "go.opentelemetry.io/proto/otlp/resource/v1"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
+
+	"gongji/gateway/internal/support/webproxy"
 )
 
 const (
@@ -66,7 +68,7 @@ func NewTracer(d TracerDeps) *Tracer {
 func (t *Tracer) IsFailing() bool { return t != nil && t.fails.Load() }
 
 func newTransport(roots *x509.CertPool) *http.Transport {
-	return &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}}
+	return webproxy.NewDirect(&tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12})
 }
 
 // currentTransport replaces the transport when the authorities have changed.

@@ -2,6 +2,7 @@
 package webproxy
 
 import (
+	"cmp"
 	"crypto/tls"
 	"fmt"
 	"net"
@@ -34,19 +35,30 @@ func (e *Error) explain() error {
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Cause }
 
+// connectLimit is the default time for a connection, and again for its handshake.
+const connectLimit = 15 * time.Second
+
+// NewDirect returns a transport without a proxy. Its connections and handshakes have their own time limit, because
+// net/http lets them outlive their request. secure may be nil.
+func NewDirect(secure *tls.Config) *http.Transport { return newTransport(secure, connectLimit) }
+
+func newTransport(secure *tls.Config, limit time.Duration) *http.Transport {
+	return &http.Transport{
+		TLSClientConfig: secure, DialContext: (&net.Dialer{Timeout: limit}).DialContext, TLSHandshakeTimeout: limit,
+	}
+}
+
 // Transport opens a new connection for each request, so net/http never sends a request twice.
 type Transport struct {
 	TLS *tls.Config
-	// ConnectTimeout limits the connection and the handshake separately. With 0, only the request's context does.
+	// ConnectTimeout limits the connection and the handshake separately. The default is 15 seconds.
 	ConnectTimeout time.Duration
 }
 
 // RoundTrip implements http.RoundTripper. If the request used a proxy, its error is an *Error.
 func (t Transport) RoundTrip(q *http.Request) (*http.Response, error) {
-	web := http.Transport{
-		Proxy: http.ProxyFromEnvironment, TLSClientConfig: t.TLS, DisableKeepAlives: true,
-		DialContext: (&net.Dialer{Timeout: t.ConnectTimeout}).DialContext, TLSHandshakeTimeout: t.ConnectTimeout,
-	}
+	web := newTransport(t.TLS, cmp.Or(t.ConnectTimeout, connectLimit))
+	web.Proxy, web.DisableKeepAlives = http.ProxyFromEnvironment, true
 	response, err := web.RoundTrip(q)
 	return response, Explain(q, err)
 }
