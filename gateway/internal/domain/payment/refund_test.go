@@ -135,3 +135,22 @@ func (r *refundCheck) askRefund(t *rapid.T) {
 	}
 	r.under, r.waits = append(r.under, shares...), r.waits+sum
 }
+
+// TestRefundFreesTheBillInEveryState: a completion or a recovery can reopen a payment that has refunds.
+func TestRefundFreesTheBillInEveryState(t *testing.T) {
+	t.Parallel()
+	for _, s := range payment.States() {
+		p := newCapturedPayment(6000, 4000)
+		p.State, p.Legs[1].Refunded, p.Legs[1].Refunding = s, 3000, 1000
+		if p.UsedAmount() != 7000 {
+			t.Errorf("%s: the bill counts %s, want 70.00", s, p.UsedAmount())
+		}
+	}
+	p := &payment.Payment{State: payment.Releasing, Held: 10000, Legs: []payment.Leg{
+		{State: payment.LegCaptured, Captured: 4000, Refunded: 4000, Earlier: true},
+		{State: payment.LegReleasing, Amount: 10000},
+	}}
+	if p.UsedAmount() != 10000 {
+		t.Errorf("the refund of an earlier attempt leaves %s of 100.00 that are still held", p.UsedAmount())
+	}
+}

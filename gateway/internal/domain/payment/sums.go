@@ -39,8 +39,29 @@ func (p *Payment) CashDue() money.Amount {
 
 // UsedAmount returns the part of the bill that no other payment may cover. While holds are being requested, that is the
 // whole requested amount. Later it is what is held or captured. UnexpectedCaptures count too, because that money was
-// paid. Refunded money is subtracted only while the payment is in a final state.
+// paid. Refunded money never counts, even if a completion or a recovery has reopened the payment.
 func (p *Payment) UsedAmount() money.Amount {
+	if p.State != Releasing {
+		return p.usedBeforeRefunds().Less(p.RefundedSum())
+	}
+	held := p.Held
+	for _, leg := range p.Legs {
+		if !leg.Earlier { // Held has nothing of an earlier attempt.
+			held = held.Less(leg.Refunded)
+		}
+	}
+	return max(held, p.KeptSum())
+}
+
+// ReplayUsedAmount is UsedAmount for the log. In an old data format, only a final payment subtracts its refunds.
+func (p *Payment) ReplayUsedAmount(isOldFormat bool) money.Amount {
+	if isOldFormat && !p.State.Final() {
+		return p.usedBeforeRefunds()
+	}
+	return p.UsedAmount()
+}
+
+func (p *Payment) usedBeforeRefunds() money.Amount {
 	switch p.State {
 	case Requested:
 		return p.Amount + p.UnexpectedCaptures()
@@ -52,7 +73,7 @@ func (p *Payment) UsedAmount() money.Amount {
 		return max(p.Held, p.CapturedSum())
 	case Captured, Declined, Released, Expired:
 	}
-	return p.CapturedSum() - p.RefundedSum()
+	return p.CapturedSum()
 }
 
 // UnexpectedCaptures returns what the payers' regions have captured for legs that they should have released.

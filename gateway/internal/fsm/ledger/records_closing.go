@@ -127,12 +127,12 @@ func (p *PaymentRecord) ShortfallOfBill() money.Amount {
 // shortfall, because the platform was told that it is paid.
 func (p *PaymentRecord) PremiumAmount(format int) money.Amount {
 	if replaysBefore(format, FormatBills) {
-		return p.UsedAmount()
+		return p.ReplayUsedAmount(true)
 	}
 	if p.Reversal != nil && p.Reversal.IsSettled {
 		return 0
 	}
-	return p.UsedAmount().Less(p.Repaid) + p.ShortfallOfBill()
+	return p.ReplayUsedAmount(replaysBefore(format, FormatResults)).Less(p.Repaid) + p.ShortfallOfBill()
 }
 
 // MayBeCompletion reports whether a held payment can be a later attempt of an emergency payment. A recovery

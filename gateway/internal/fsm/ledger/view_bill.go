@@ -45,7 +45,7 @@ func (v View) PaymentsOfBill(f InForce, institution, bill string) ([]*PaymentRec
 		if err != nil {
 			return nil, err
 		}
-		if p != nil && p.UsedAmount()+p.ShortfallOfBill() > 0 &&
+		if p != nil && p.ReplayUsedAmount(f.ReplaysBefore(FormatResults))+p.ShortfallOfBill() > 0 &&
 			(p.Institution == institution || slices.Contains(lost, id) && p.Recovery.Lost) {
 			found = append(found, p)
 		}

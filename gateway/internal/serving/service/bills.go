@@ -94,7 +94,7 @@ func shareOfBill(p *ledger.PaymentRecord) api.BillPayment {
 		isUndecided = p.Reversal == nil
 	case payment.Capturing:
 		used = p.UsedAmount()
-		paid = used
+		paid = used.Less(p.RefundingSum())
 	case payment.Captured:
 		used = p.KeptSum() + p.ShortfallOfBill()
 		paid = used - p.RefundingSum()

@@ -4,10 +4,13 @@ import (
 	"testing"
 	"time"
 
+	"gongji/adapters"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/ledgertest"
 )
@@ -164,5 +167,29 @@ func TestCompletedWhileGivingBack(t *testing.T) {
 	p = f.Payment(id)
 	if p.IsOpen() || p.Legs[0].State != payment.LegReleased || f.Hold(&p.Legs[0]).Captured != 0 {
 		t.Fatalf("%+v", p)
+	}
+}
+
+// TestCompletionCountsNoRefundedMoney: an earlier attempt's capture that was refunded takes no part of the
+// bill. The log of the previous release replays as it was written.
+func TestCompletionCountsNoRefundedMoney(t *testing.T) {
+	t.Parallel()
+	for format, want := range map[int]string{ledger.FormatBills: "140.00", ledger.FormatResults: "100.00"} {
+		f := ledgertest.WithCore(ledgertest.AtFormat(t, format))
+		bill := emergency(f, f.Mother, 0)
+		bill.Bill.SelfBorne *= 2
+		p := f.Payment(f.Must(shanghai, bill).ID)
+		f.Flow()
+		l := &f.Payment(p.ID).Legs[0]
+		f.Answers(l, hold.CallPerson, ledgertest.Facts(20000, 0))
+		f.Pass(payment.LegWait)
+		f.Flow()
+		f.Answers(l, hold.CallRelease, func(c *ledger.CoreResult) {
+			c.Refused, c.Amount = string(adapters.ReasonCaptured), 4000
+		})
+		f.Back(f.Refunds(p, "40.00"), refund.CallRefund, "", true)
+		f.WantBack(p, "40.00", "0.00")
+		f.Must(shanghai, f.Completion(p, f.Mother))
+		f.WantBack(p, "40.00", want)
 	}
 }

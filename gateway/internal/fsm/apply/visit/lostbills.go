@@ -31,7 +31,7 @@ func sumLostSharesIf(x *journal.Tx, institution, bill string, counts func(*ledge
 	var sum money.Amount
 	for _, id := range x.View().ListLostOfBill(x.InForce, institution, bill) {
 		if p := x.Payments.Get(id); p != nil && p.Recovery.Lost && counts(p) {
-			sum += p.UsedAmount()
+			sum += usedBy(x, p)
 		}
 	}
 	return sum
@@ -59,12 +59,12 @@ func checkLaterPayment(x *journal.Tx, lost *ledger.PaymentRecord) {
 // reportOverpaidBill raises the alarm of a recovered payment if the bill of a payment has got more than it may. Other
 // lost payments count only if they were confirmed, because the others may have been declined before this one was made.
 func reportOverpaidBill(x *journal.Tx, lost, p *ledger.PaymentRecord) {
-	if x.ReplaysBefore(ledger.FormatRoutine) || lost.UsedAmount() == 0 {
+	if x.ReplaysBefore(ledger.FormatRoutine) || usedBy(x, lost) == 0 {
 		return
 	}
 	counts := func(other *ledger.PaymentRecord) bool { return other.ID == lost.ID || other.SharedSum() > 0 }
 	used := sumBill(x, p.Institution, p.Bill.ID) + sumLostSharesIf(x, p.Institution, p.Bill.ID, counts)
 	if excess := used - (p.Bill.SelfBorne - p.Bill.OwnPaid); excess > 0 {
-		x.RaiseMoneyAlarm(ledger.AlarmPaidTwice, lost.ID, "", min(excess, lost.UsedAmount()))
+		x.RaiseMoneyAlarm(ledger.AlarmPaidTwice, lost.ID, "", min(excess, usedBy(x, lost)))
 	}
 }

@@ -186,9 +186,9 @@ func raiseDoubts(x *journal.Tx, p *ledger.PaymentRecord, released money.Amount) 
 	if p.Recovery.Lost && p.State == payment.Held && x.Config.Book == nil && collected {
 		x.RaiseMoneyAlarm(ledger.AlarmPremiumOwed, p.ID, "", p.Held)
 	}
-	if twin, _ := x.Get(ledger.TagKey(p.ID)); p.Recovery.Lost && string(twin) != p.ID && p.UsedAmount() > 0 {
-		if other := x.Payments.Get(string(twin)); other != nil && other.UsedAmount() > 0 {
-			x.RaiseMoneyAlarm(ledger.AlarmPaidTwice, p.ID, "", min(p.UsedAmount(), other.UsedAmount()))
+	if twin, _ := x.Get(ledger.TagKey(p.ID)); p.Recovery.Lost && string(twin) != p.ID && usedBy(x, p) > 0 {
+		if other := x.Payments.Get(string(twin)); other != nil && usedBy(x, other) > 0 {
+			x.RaiseMoneyAlarm(ledger.AlarmPaidTwice, p.ID, "", min(usedBy(x, p), usedBy(x, other)))
 		}
 	}
 	checkLaterPayment(x, p)

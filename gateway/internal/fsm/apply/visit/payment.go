@@ -13,6 +13,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
@@ -223,10 +224,15 @@ func dropRequestData(x *journal.Tx, p *ledger.PaymentRecord) {
 	}
 }
 
+// usedBy returns the payment's UsedAmount as the format in force counts it.
+func usedBy(x *journal.Tx, p *ledger.PaymentRecord) money.Amount {
+	return p.ReplayUsedAmount(x.ReplaysBefore(ledger.FormatResults))
+}
+
 // updateBillUse keeps the bill's total in step with this payment, so that no other payment can cover the same part. A
 // recovered payment is not counted here until the platform retries its request, because its bill is not known.
 func updateBillUse(x *journal.Tx, p *ledger.PaymentRecord) {
-	used := p.UsedAmount()
+	used := usedBy(x, p)
 	if used == p.Counted || (p.Recovery != nil && p.Recovery.Lost) {
 		return
 	}

@@ -199,7 +199,7 @@ func RegisterOldPremiums(x *journal.Tx) bool {
 	for _, id := range premiums {
 		if p := x.Payments.Get(id); p != nil {
 			followPremiumUse(x, p)
-			if p.CapturedSum() > 0 && p.UsedAmount() == 0 {
+			if p.CapturedSum() > 0 && usedBy(x, p) == 0 {
 				raisePremiumRefunded(x, p.Premium, id)
 			}
 		}

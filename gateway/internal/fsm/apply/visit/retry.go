@@ -197,7 +197,7 @@ func isBlockedByPatient(x *journal.Tx, c *ledger.CreatePayment) bool {
 		g := x.Grants.Get(ledger.LastPart(key))
 		blocked = blocked || g != nil && slices.ContainsFunc(listPossiblePayments(x, g), func(p *ledger.PaymentRecord) bool {
 			r := p.Recovery
-			return r != nil && r.Lost && (limited || !r.BillKnown) && p.Purpose == "" && p.UsedAmount() > 0 &&
+			return r != nil && r.Lost && (limited || !r.BillKnown) && p.Purpose == "" && usedBy(x, p) > 0 &&
 				blockPayment(x, c, p)
 		})
 	}
@@ -239,16 +239,16 @@ func blockPayment(x *journal.Tx, c *ledger.CreatePayment, p *ledger.PaymentRecor
 		x.Set(key, nil)
 		a := x.FindAlarm(ledger.AlarmPossibleDuplicate, p.ID)
 		if a != nil && !a.IsOpen() {
-			x.OpenAlarm(&ledger.AlarmRecord{What: a.What, ID: p.ID, Amount: p.UsedAmount()})
+			x.OpenAlarm(&ledger.AlarmRecord{What: a.What, ID: p.ID, Amount: usedBy(x, p)})
 		}
 	}
-	return blockDuplicate(x, c.Request, p.ID, p.UsedAmount())
+	return blockDuplicate(x, c.Request, p.ID, usedBy(x, p))
 }
 
 // resembles reports whether a request can be for the same bill as a recovered payment.
 func resembles(x *journal.Tx, c *ledger.CreatePayment, p *ledger.PaymentRecord) bool {
 	switch {
-	case p.UsedAmount() == 0 || !p.Recovery.Lost:
+	case usedBy(x, p) == 0 || !p.Recovery.Lost:
 		return false
 	case p.Purpose != "":
 		return p.Institution == c.Institution &&
