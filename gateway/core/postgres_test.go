@@ -49,7 +49,8 @@ func TestManual(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = server.Stop() })
 	owner := server.Connection(pgtest.User, "postgres")
-	people := `INSERT INTO insured VALUES (1, '110101199003070011', '买买提•吐尔逊', '310', '1', 50.00),
+	people := `INSERT INTO insured VALUES
+		('11000000000000000000000001', '110101199003070011', '买买提•吐尔逊', '310', '1', 50.00),
 		(2, '110101198507150029', '伯仁', '310', '2', 50), (3, '110101201012120033', '赛丽', '390', '1', 0);`
 	if err = pgtest.Exec(t.Context(), owner, strings.Join(codeBlocks(t, page, "sql"), "")+people); err != nil {
 		t.Fatal(err)

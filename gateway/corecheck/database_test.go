@@ -56,6 +56,7 @@ func prepareDatabase(t *testing.T, name string) config.Config {
 	require(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	tables := findBlocks(t, "Try MariaDB", "sql <<'END'", "END")
+	tables = strings.Replace(tables, "('1', ", "('11000000000000000000000001', ", 1) // as long as real person numbers
 	files := map[string]string{"core.yaml": findBlocks(t, "Try MariaDB", "core.yaml <<'END'", "END")}
 	if name == "postgres" {
 		server, failed := pgtest.Start(t.Context(), dir, "fsync=on")

@@ -37,6 +37,9 @@ import (
 // payer has 800.00 in the example's table, under a name with another separator.
 var payer = adapters.Person{IDType: "01", Number: "110101198808080079", Name: "买买提·吐尔逊"}
 
+// payersRow has 26 digits, as real person numbers do.
+const payersRow = "psn_no = '11000000000000000000000004'"
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -232,7 +235,7 @@ func (s *system) race(calls ...func(*rest.Core) error) []error {
 func (s *system) wantAccount(t *testing.T, balance, held int64) {
 	t.Helper()
 	var gotBalance, gotHeld int64
-	const query = "SELECT FLOOR(balc * 100), FLOOR(held * 100) FROM insured WHERE psn_no = 4"
+	const query = "SELECT FLOOR(balc * 100), FLOOR(held * 100) FROM insured WHERE " + payersRow
 	must(t, s.db.QueryRowContext(t.Context(), query).Scan(&gotBalance, &gotHeld))
 	if gotBalance != balance || gotHeld != held {
 		t.Fatalf("the account has %d fen with %d held, want %d with %d", gotBalance, gotHeld, balance, held)
@@ -241,7 +244,7 @@ func (s *system) wantAccount(t *testing.T, balance, held int64) {
 
 func (s *system) resetAccount(t *testing.T) {
 	t.Helper()
-	_, err := s.db.ExecContext(t.Context(), "UPDATE insured SET balc = 800 WHERE psn_no = 4")
+	_, err := s.db.ExecContext(t.Context(), "UPDATE insured SET balc = 800 WHERE "+payersRow)
 	must(t, err)
 }
 
@@ -333,7 +336,7 @@ func (s *system) raceForLastMoney(t *testing.T) {
 	if strings.Count(first, "done") != 8 || strings.Count(first, "balance") != 8 {
 		t.Fatalf("the holds have ended as %s", first)
 	}
-	if _, err := s.db.ExecContext(t.Context(), "UPDATE insured SET balc = balc - 0.01 WHERE psn_no = 4"); err == nil {
+	if _, err := s.db.ExecContext(t.Context(), "UPDATE insured SET balc = balc - 0.01 WHERE "+payersRow); err == nil {
 		t.Error("another program has spent held money")
 	}
 	s.wantAccount(t, 800_00, 800_00)
@@ -402,8 +405,9 @@ func (s *system) readPages(t *testing.T) {
 	for i := range count {
 		ref := fmt.Sprintf("page-%04d", i)
 		want = append(want, ref)
-		entries = append(entries, fmt.Sprintf("(%d, %d, %d, 'hold', '%s', 1, 1, 1)", 10+i/3, 1+i%3, day.UnixMilli(), ref))
-		holds = append(holds, fmt.Sprintf("('%s', 'open', NULL, 10, %d, 1, 0, 0)", ref, day.UnixMilli()))
+		entries = append(entries,
+			fmt.Sprintf("('9%025d', %d, %d, 'hold', '%s', 1, 1, 1)", 10+i/3, 1+i%3, day.UnixMilli(), ref))
+		holds = append(holds, fmt.Sprintf("('%s', 'open', NULL, '10', %d, 1, 0, 0)", ref, day.UnixMilli()))
 	}
 	for table, rows := range map[string][]string{"gongji_entry": entries, "gongji_hold": holds} {
 		insert := "INSERT INTO " + table + " VALUES " + strings.Join(rows, ",") //nolint:gosec // the test's own rows

@@ -5,6 +5,7 @@ package runbook_test
 import (
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -40,13 +41,13 @@ func (f *federation) changeAccountTable() {
 	}
 	f.awaitBalance(16, 4000)
 
-	const swap = `UPDATE insured SET psn_no = 99 WHERE psn_no = 16; UPDATE insured SET psn_no = 16 WHERE psn_no = 15;
-		UPDATE insured SET psn_no = 15 WHERE psn_no = 99`
+	const swap = `UPDATE insured SET psn_no = '99' WHERE psn_no = '16';
+		UPDATE insured SET psn_no = '16' WHERE psn_no = '15'; UPDATE insured SET psn_no = '15' WHERE psn_no = '99'`
 	change("ALTER TABLE flow DROP CONSTRAINT flow_psn_no_fkey; " + swap)
 	must(t, f.call(f.beijing, http.MethodDelete, "/v1/grants/"+wallet+"?request_id=revocation", "", new(client.Grant)))
 	f.awaitBalance(15, 5000)
 	f.awaitBalance(16, 4000)
-	change(swap + "; UPDATE flow SET psn_no = 16 WHERE psn_no = 15 AND kind = 'back release'")
+	change(swap + "; UPDATE flow SET psn_no = '16' WHERE psn_no = '15' AND kind = 'back release'")
 
 	change("UPDATE insured SET psn_name = psn_name || '?'")
 	f.awaitCoreFailure("only by other names")
@@ -67,7 +68,7 @@ func (f *federation) changeAccountTable() {
 func (f *federation) awaitBalance(account, yuan int) {
 	f.t.Helper()
 	await(f.t, "a balance", func() error {
-		if got := f.queryCore("SELECT balc::int FROM insured WHERE psn_no = $1", account); got != yuan {
+		if got := f.queryCore("SELECT balc::int FROM insured WHERE psn_no = $1", strconv.Itoa(account)); got != yuan {
 			return fmt.Errorf("account %d has %d, want %d", account, got, yuan)
 		}
 		return nil

@@ -39,7 +39,7 @@ func (f *federation) continueDailyCheck() {
 	if out, err := f.try("", as("gateway status")); err == nil || !strings.Contains(out, "grants_ending") {
 		t.Fatalf("the status does not fail: %v\n%s", err, out)
 	}
-	must(t, pgtest.Exec(t.Context(), f.database.Postgres, "UPDATE insured SET stas = '1' WHERE psn_no <> 24"))
+	must(t, pgtest.Exec(t.Context(), f.database.Postgres, "UPDATE insured SET stas = '1' WHERE psn_no <> '24'"))
 	id := regexp.MustCompile(`\d{4}-\d\d-\d\d/\d+`).FindString(listed)
 	f.run("", as(fill(t, page.command("alarms resolve"), "DAY/COUNT", id)))
 

@@ -13,7 +13,8 @@ func (f *federation) paySuspenseItem() {
 	f.t.Helper()
 	bj := f.beijing
 	setStatus := func(status string) {
-		must(f.t, pgtest.Exec(f.t.Context(), f.database.Postgres, "UPDATE insured SET stas = '"+status+"' WHERE psn_no = 1"))
+		must(f.t, pgtest.Exec(f.t.Context(), f.database.Postgres,
+			"UPDATE insured SET stas = '"+status+"' WHERE psn_no = '1'"))
 	}
 	p := f.pay(f.shanghai, f.bill(f.shanghai, bj.child, "33.00", "auto"), "captured")
 	setStatus("4")

@@ -24,7 +24,7 @@ func (f *federation) importBindings() string {
 	must(f.t, mysqltest.Exec(f.t.Context(), f.database.MySQL, insertInsured+`
 		(11, '110105199412083943', '张国庆', '310', '1', 5000, 5000, 5000),
 		(12, '110106199802027767', '刘晓东', '310', '1', 0, 300, 300), (13, '110106194807300563', '刘丽', '390', '1', 0, 0, 0);
-		CREATE TABLE old_wallet (psn_no BIGINT, remainder DECIMAL(16,2), released INT);
+		CREATE TABLE old_wallet (psn_no VARCHAR(30), remainder DECIMAL(16,2), released INT);
 		INSERT INTO old_wallet VALUES (12, 300, 0)`))
 	f.write("bindings.xls", readFile(f.t, filepath.Join("..", "..", "docs", "bindings.xls")))
 	steps := readSection(f.t, "takeover.md", "Import the bindings").blocks(4)

@@ -430,7 +430,7 @@ func (c *country) advance(by time.Duration) {
 
 // checkBalance compares the core system's own table with what the platforms were told.
 func (c *country) checkBalance(r *province) {
-	const query = "SELECT balc * 100 FROM insured WHERE psn_no = 1"
+	const query = "SELECT balc * 100 FROM insured WHERE psn_no = '1'"
 	var fen float64
 	switch {
 	case r.core.Book != nil:

@@ -9,7 +9,7 @@ final class Account {
   static final String NORMAL = "1";
   static final String TERMINATED = "4";
 
-  final long id;
+  final String id;
   final String scheme;
   final String status;
   private final Sql sql;
@@ -18,7 +18,7 @@ final class Account {
 
   private Account(Sql sql, Sql.Row row) {
     this.sql = sql;
-    id = row.number("psn_no");
+    id = row.text("psn_no");
     scheme = row.text("insutype");
     status = row.text("stas");
     balance = row.yuan("balc");
@@ -41,7 +41,7 @@ final class Account {
   }
 
   /** Locks an account until the transaction ends, also against your other programs. */
-  static Account lock(Sql sql, long id) throws SQLException {
+  static Account lock(Sql sql, String id) throws SQLException {
     Sql.Row row = sql.find("SELECT psn_no, insutype, stas, balc, held FROM insured WHERE psn_no = ? FOR UPDATE", id);
     if (row == null) { // This is a fault, and not a rejection, because the call must succeed once the row is back.
       throw new SQLException("the account of a hold is missing", "02000");

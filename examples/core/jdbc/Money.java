@@ -13,7 +13,7 @@ final class Money {
     if (lockHold(sql, ref) != null) {
       throw new Refused("released"); // Rule 2: the release has arrived first.
     }
-    Account account = Account.lock(sql, Account.find(sql, request).number("psn_no"));
+    Account account = Account.lock(sql, Account.find(sql, request).text("psn_no"));
     if (!account.scheme.equals(Account.EMPLOYEE)) {
       throw new Refused("scheme");
     }
@@ -51,7 +51,7 @@ final class Money {
       }
       return;
     }
-    Account account = Account.lock(sql, hold.number("psn_no"));
+    Account account = Account.lock(sql, hold.text("psn_no"));
     sql.update("UPDATE gongji_hold SET state = 'captured', captured = ? WHERE ref = ?", amount, ref);
     account.capture(ref, amount);
     if (remainder.signum() > 0) {
@@ -68,7 +68,7 @@ final class Money {
     } else if (hold.text("state").equals("captured")) {
       throw new Refused("captured", hold.yuan("captured"));
     } else if (hold.text("state").equals("open")) {
-      Account account = Account.lock(sql, hold.number("psn_no"));
+      Account account = Account.lock(sql, hold.text("psn_no"));
       sql.update("UPDATE gongji_hold SET state = 'released' WHERE ref = ?", ref);
       account.release(ref, hold.yuan("held"));
     }
@@ -86,7 +86,7 @@ final class Money {
     if (refunded.compareTo(hold.yuan("captured")) > 0) {
       throw new Refused("above");
     }
-    Account account = Account.lock(sql, hold.number("psn_no"));
+    Account account = Account.lock(sql, hold.text("psn_no"));
     if (account.status.equals(Account.TERMINATED)) {
       throw new Refused("account_closed");
     }

@@ -26,7 +26,7 @@ final class Queries {
 
   static void person(Sql sql, Request request, JsonObject response) throws SQLException, Refused {
     Sql.Row account = Account.find(sql, request);
-    response.addProperty("account", String.valueOf(account.number("psn_no")));
+    response.addProperty("account", account.text("psn_no"));
     response.addProperty("scheme", account.text("insutype"));
     response.addProperty("status", account.text("stas"));
     response.addProperty("balance", account.yuan("balc").toPlainString());
@@ -52,20 +52,20 @@ final class Queries {
     }
   }
 
-  /** The cursor is the time, the account and the number of the previous page's last movement. */
+  /** The cursor is the time, the number and the account of the previous page's last movement. */
   static void entries(Sql sql, Request request, JsonObject response) throws SQLException, Refused {
     LocalDate day = request.day();
     long start = day.atStartOfDay(BEIJING).toInstant().toEpochMilli();
     long end = day.plusDays(1).atStartOfDay(BEIJING).toInstant().toEpochMilli();
-    String cursor = request.cursor().isEmpty() ? "0/0/0" : request.cursor();
-    if (!cursor.matches("\\d{1,18}/\\d{1,18}/\\d{1,18}")) {
+    String cursor = request.cursor().isEmpty() ? "0/0/" : request.cursor();
+    if (!cursor.matches("\\d{1,18}/\\d{1,18}/.*")) {
       throw new Refused("invalid");
     }
-    String[] after = cursor.split("/");
+    String[] after = cursor.split("/", 3);
     long time = Long.parseLong(after[0]);
     List<Sql.Row> rows = sql.list("SELECT * FROM gongji_entry WHERE moved_at >= ? AND moved_at < ?"
         + " AND (moved_at, psn_no, seq) > (?, ?, ?) ORDER BY moved_at, psn_no, seq LIMIT " + PAGE,
-        Math.max(start, time), end, time, Long.parseLong(after[1]), Long.parseLong(after[2]));
+        Math.max(start, time), end, time, after[2], Long.parseLong(after[1]));
     JsonArray page = new JsonArray();
     for (Sql.Row row : rows) {
       JsonObject entry = new JsonObject();
@@ -77,7 +77,7 @@ final class Queries {
       entry.addProperty("balance", row.yuan("balc").toPlainString());
       entry.addProperty("held", row.yuan("held").toPlainString());
       page.add(entry);
-      cursor = row.text("moved_at") + "/" + row.text("psn_no") + "/" + row.text("seq");
+      cursor = row.text("moved_at") + "/" + row.text("seq") + "/" + row.text("psn_no");
     }
     response.add("entries", page);
     response.addProperty("next", rows.size() == PAGE ? cursor : "");

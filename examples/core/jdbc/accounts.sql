@@ -1,6 +1,6 @@
 -- This stands for the account table that you already have. Amounts are in yuan.
 CREATE TABLE insured (
-  psn_no        BIGINT         NOT NULL PRIMARY KEY,
+  psn_no        VARCHAR(30)    NOT NULL PRIMARY KEY, -- text, because its 26 digits fit no integer type
   psn_cert_type VARCHAR(6)     NOT NULL,
   certno        VARCHAR(50)    NOT NULL,
   psn_name      VARCHAR(100)   NOT NULL,
@@ -15,7 +15,11 @@ CREATE TABLE insured (
 
 -- These persons are fictitious. The first three are those of "gateway core check --example".
 INSERT INTO insured VALUES
-  (1, '01', '110101199003070011', '测试甲', '310', '1', 4084.00, EXTRACT(YEAR FROM CURRENT_DATE), 3000.00, 1084.00),
-  (2, '01', '110101198507150029', '测试乙', '310', '2', 120.50, EXTRACT(YEAR FROM CURRENT_DATE), 120.50, 0),
-  (3, '01', '110101201012120033', '测试丙', '390', '1', 0, EXTRACT(YEAR FROM CURRENT_DATE), 0, 0),
-  (4, '01', '110101198808080079', '买买提•吐尔逊', '310', '1', 800.00, EXTRACT(YEAR FROM CURRENT_DATE), 800.00, 0);
+  ('11000000000000000000000001', '01', '110101199003070011', '测试甲', '310', '1', 4084.00,
+    EXTRACT(YEAR FROM CURRENT_DATE), 3000.00, 1084.00),
+  ('11000000000000000000000002', '01', '110101198507150029', '测试乙', '310', '2', 120.50,
+    EXTRACT(YEAR FROM CURRENT_DATE), 120.50, 0),
+  ('11000000000000000000000003', '01', '110101201012120033', '测试丙', '390', '1', 0,
+    EXTRACT(YEAR FROM CURRENT_DATE), 0, 0),
+  ('11000000000000000000000004', '01', '110101198808080079', '买买提•吐尔逊', '310', '1', 800.00,
+    EXTRACT(YEAR FROM CURRENT_DATE), 800.00, 0);

@@ -19,7 +19,7 @@ CREATE TABLE gongji_hold (
   ref       VARCHAR(64) COLLATE "C"  NOT NULL PRIMARY KEY,
   state     VARCHAR(10)              NOT NULL, -- open, captured, released or refused
   reason    VARCHAR(20),                       -- why it was refused
-  psn_no    BIGINT,                            -- NULL if it was never placed
+  psn_no    VARCHAR(64) COLLATE "C",           -- NULL if it was never placed
   placed_at BIGINT,                            -- milliseconds since 1970
   held      DECIMAL(16, 2) DEFAULT 0 NOT NULL,
   captured  DECIMAL(16, 2) DEFAULT 0 NOT NULL,
@@ -34,7 +34,7 @@ CREATE TABLE gongji_refund (
 
 -- The movements, which the gateway reconciles every day.
 CREATE TABLE gongji_entry (
-  psn_no   BIGINT                  NOT NULL,
+  psn_no   VARCHAR(64) COLLATE "C" NOT NULL,
   seq      BIGINT                  NOT NULL, -- 1, 2, 3, … within the account
   moved_at BIGINT                  NOT NULL, -- milliseconds since 1970
   kind     VARCHAR(10)             NOT NULL,
