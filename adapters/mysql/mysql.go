@@ -10,6 +10,7 @@ package mysql
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -48,6 +49,8 @@ type Options struct {
 	AwaitLogin bool
 	// AwaitConnection does the same for an invalid Connection, until ReadConnection returns a valid one.
 	AwaitConnection bool
+	// WatchTLS may add a hook to the TLS settings of a server before they are used.
+	WatchTLS func(address string, config *tls.Config)
 }
 
 // Statements are the region's own SQL over its accounts. Every amount is a whole number of fen. The statements name

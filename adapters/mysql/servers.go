@@ -57,6 +57,9 @@ func (s *serverSource) read() ([]sqlcore.Server, error) {
 		if usesSystemRoots(cfg) {
 			cfg.TLS.RootCAs = roots
 		}
+		if cfg.TLS != nil && s.o.WatchTLS != nil {
+			s.o.WatchTLS(cfg.Addr, cfg.TLS)
+		}
 		logins := new(loginpace.Gate)
 		servers[i] = sqlcore.Server{Address: cfg.Addr, Logins: logins, Open: func(watching bool) (sqlcore.Database, error) {
 			return s.openPool(cfg, logins, watching), nil

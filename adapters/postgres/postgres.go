@@ -5,6 +5,7 @@ package postgres
 
 import (
 	"context"
+	"crypto/tls"
 	"log/slog"
 	"strings"
 	"time"
@@ -34,6 +35,8 @@ type Options struct {
 	AwaitLogin bool
 	// AwaitConnection does the same for an invalid Connection, until ReadConnection returns a valid one.
 	AwaitConnection bool
+	// WatchTLS may add a hook to the TLS settings of a server before they are used.
+	WatchTLS func(address string, config *tls.Config)
 }
 
 // Statements are the region's own SQL over its accounts. Every amount is whole fen as a bigint.

@@ -45,6 +45,9 @@ func (s *serverSource) read() ([]sqlcore.Server, error) {
 	var servers []sqlcore.Server
 	for _, route := range listRoutes(cfg.ConnConfig) {
 		address := addressOf(route)
+		if route.TLSConfig != nil && s.o.WatchTLS != nil {
+			s.o.WatchTLS(address, route.TLSConfig)
+		}
 		if !slices.ContainsFunc(servers, func(known sqlcore.Server) bool { return known.Address == address }) {
 			logins := new(loginpace.Gate)
 			open := func(watching bool) (sqlcore.Database, error) {

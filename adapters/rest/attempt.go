@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"gongji/internal/bilingual"
+	"gongji/internal/servercert"
 )
 
 // Bounds of what a core system may answer, in bytes. A page of 1000 entries has about 250 KB.
@@ -63,7 +64,7 @@ func newHTTP(o Options) *http.Client {
 		transport.DialTLSContext = limitDial(dialTLS(dial, o.TLS), limit) // TLSHandshakeTimeout does not apply to it
 	}
 	return &http.Client{
-		Transport:     transport,
+		Transport:     &servercert.Transport{Transport: transport},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }

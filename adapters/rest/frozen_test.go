@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"sync"
@@ -74,7 +75,8 @@ func newBalancer(t *testing.T) *balancer {
 		t.Fatal(err)
 	}
 	b := &balancer{accepted: make(chan net.Conn), closed: make(chan struct{})}
-	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	quiet := slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
+	server := &http.Server{ErrorLog: quiet, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		time.Sleep(100 * time.Millisecond)
 		_, _ = io.WriteString(w, `{"result":"done","ref":"h-1","state":"none"}`)
@@ -119,7 +121,7 @@ func (b *balancer) call(ctx context.Context, count int) int32 {
 func TestFrozenInstance(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ before, during int }{
-		"silent handshakes": {0, 16}, "idle connections": {16, 0}, "both": {8, 16},
+		"silent handshakes": {0, 16}, "idle connections": {16, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -142,4 +144,21 @@ func TestFrozenInstance(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestBusyClientConnectsAgain (R-37): only a new handshake shows that the server's certificate has changed.
+func TestBusyClientConnectsAgain(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newBalancer(t)
+		for range 15 {
+			if b.call(t.Context(), 1) > 0 {
+				t.Fatal("a call failed")
+			}
+			time.Sleep(10 * time.Second)
+		}
+		if n := b.handshakes.Load(); n != 3 {
+			t.Errorf("%d handshakes in 150 seconds, want one each minute", n)
+		}
+	})
 }

@@ -19,6 +19,8 @@ import (
 	"github.com/segmentio/kafka-go/protocol/saslauthenticate"
 	"github.com/segmentio/kafka-go/protocol/saslhandshake"
 	"github.com/segmentio/kafka-go/sasl"
+
+	"gongji/internal/servercert"
 )
 
 // connection is logged in and ready for requests.
@@ -44,7 +46,7 @@ func (b *Bus) setUp(ctx context.Context, raw net.Conn, address string, gates *lo
 	}
 	conn := &connection{Conn: protocol.NewConn(b.watchHandshake(raw, address), b.o.ClientID)}
 	if secured, ok := raw.(*tls.Conn); ok {
-		conn.certified = secured.ConnectionState().PeerCertificates[0].NotAfter
+		conn.certified = servercert.FindExpiry(secured.ConnectionState())
 	}
 	if err = b.negotiate(conn); err == nil && b.o.SASL != nil {
 		err = b.logIn(ctx, conn.Conn, address, gates)

@@ -3,6 +3,7 @@ package core
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"gongji/adapters"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/servercert"
 )
 
 // ErrNone: the configuration names no core system: the accounts are in the region's own log.
@@ -28,6 +30,12 @@ type Deps struct {
 	Files *textfile.Watch
 	// Restored makes an invalid database connection an unavailable core system, because a restored node must start.
 	Restored bool
+	// Certificates is optional. It learns when the servers' certificates expire.
+	Certificates *servercert.List
+}
+
+func (d Deps) watchTLS(address string, c *tls.Config) {
+	d.Certificates.Watch("core system "+address, c)
 }
 
 // Open opens the core system of a valid configuration. The caller closes it after its last call. A core that cannot be

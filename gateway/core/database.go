@@ -44,7 +44,7 @@ func openDatabase(ctx context.Context, a config.Adapter, d Deps, outside adapter
 	o := postgres.Options{
 		Connection: connection, Schema: p.Schema, Connections: p.Connections, Timeout: p.Timeout, Logger: d.Logger,
 		SameName: isSameName, OnLostCommits: losses.Inc, AwaitLogin: d.Files != nil, AwaitConnection: d.Restored,
-		ReadConnection: func() (string, error) { return readConnection(a) },
+		ReadConnection: func() (string, error) { return readConnection(a) }, WatchTLS: d.watchTLS,
 	}
 	if d.DataDir != "" {
 		o.PrimaryFile = filepath.Join(d.DataDir, "database-primary")

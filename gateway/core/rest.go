@@ -47,8 +47,11 @@ func (b closerPair) Close() error { return errors.Join(b[0].Close(), b[1].Close(
 // newClient reads all files that the configuration names once, so that mistakes are reported at the start.
 func newClient(c config.REST, d Deps) (*rest.Client, error) {
 	files := cmp.Or(d.Files, &textfile.Watch{Clock: time.Now, Logger: d.Logger})
-	secure, err := textfile.NewCache(files, "adapter.rest", func() (*tls.Config, error) { return readTLS(c) },
-		c.CAFile, c.CertFile, c.KeyFile)
+	secure, err := textfile.NewCache(files, "adapter.rest", func() (*tls.Config, error) {
+		read, failed := readTLS(c)
+		d.watchTLS(c.URL, read)
+		return read, failed
+	}, c.CAFile, c.CertFile, c.KeyFile)
 	if err != nil {
 		return nil, err
 	}

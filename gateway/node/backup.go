@@ -98,7 +98,7 @@ func (n *Node) openBackupTarget() error {
 	if c := n.cfg.Backup; c.Target != "" {
 		var err error
 		n.backupTarget, err = backup.Open(c.Target, c.S3File, backup.Deps{
-			Hash: n.sealer.Hash, Now: n.deps.Clock, Files: &n.files,
+			Hash: n.sealer.Hash, Now: n.deps.Clock, Files: &n.files, Certificates: &n.serverCerts,
 		})
 		if err != nil {
 			return fmt.Errorf("node: backup.target: %w", err)

@@ -23,7 +23,7 @@ func (n *Node) openCore() error {
 	if n.deps.Core != nil || n.cfg.Adapter.Kind == config.AdapterEmbedded {
 		return nil
 	}
-	d := core.Deps{Logger: n.deps.Logger, Registerer: n.registry, Files: &n.files}
+	d := core.Deps{Logger: n.deps.Logger, Registerer: n.registry, Files: &n.files, Certificates: &n.serverCerts}
 	d.Restored = markersOf(n.deps.FS, n.cfg.DataDir).IsRestored()
 	if n.deps.FS == nil { // a simulation writes nothing to the real disk
 		d.DataDir = n.cfg.DataDir

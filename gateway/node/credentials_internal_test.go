@@ -114,4 +114,8 @@ func TestChangedAuthorityAndAccessKey(t *testing.T) {
 			t.Errorf("step %d: the backup has %v, and the notice %v", i, err, failed)
 		}
 	}
+	if got := n.listServerExpiries(); len(got) != 1 || got[0].Name != "S3 "+server.Listener.Addr().String() ||
+		!got[0].At.Equal(server.Certificate().NotAfter) {
+		t.Errorf("the servers' certificates are %+v, want that of the store", got)
+	}
 }

@@ -27,6 +27,7 @@ func (n *Node) openTrust() error {
 				n.listPeerExpiries(),
 				files(),
 				n.busWatch.listExpiries(),
+				n.listServerExpiries(),
 				overview.ListExpiries(n.ledger.InForce(), n.deps.Clock()),
 			)
 		}),

@@ -106,6 +106,15 @@ func (n *Node) watchCertificateFiles() func() []trust.Expiry {
 	}
 }
 
+// listServerExpiries returns when the certificates of the core system and of the S3 stores expire.
+func (n *Node) listServerExpiries() []trust.Expiry {
+	var out []trust.Expiry
+	n.serverCerts.Each(func(name string, expires time.Time) {
+		out = append(out, trust.Expiry{Kind: trust.KindTLS, Name: name, At: expires})
+	})
+	return out
+}
+
 // listFileExpiries omits a CA that was renewed, and one that has expired beside a valid certificate, because files keep
 // old CAs.
 func (n *Node) listFileExpiries(setting string, all []*x509.Certificate, now time.Time) []trust.Expiry {

@@ -65,6 +65,7 @@ import (
 	"gongji/gateway/internal/serving/service"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/trust"
+	"gongji/internal/servercert"
 )
 
 // Deps replace what the configuration names, or what the system provides. All are optional; a simulation sets most of
@@ -157,6 +158,7 @@ type Node struct {
 	busWatch         *busWatch
 	peerCerts        *textfile.Cache[*peerCertificates]
 	files            textfile.Watch
+	serverCerts      servercert.List
 	closers          []io.Closer // opened by New
 	keys             crypto.KeyKeeper
 	guard            *keyGuard // around keys

@@ -29,7 +29,7 @@ const (
 	KindNode          Kind = "node"           // a node's certificate for the other nodes of its region
 	KindNodeAuthority Kind = "node_authority" // the authority of those
 
-	KindTLS          Kind = "tls"           // the certificate of a listener, or a node's for Kafka or the core system
+	KindTLS          Kind = "tls"           // a certificate in one of a node's other files, or of an outside server
 	KindTLSAuthority Kind = "tls_authority" // a CA in one of a node's other files
 	KindPlatformKey  Kind = "platform_key"  // a platform's key with an end date
 	KindPair         Kind = "pair"          // a pair with a last day in the directory

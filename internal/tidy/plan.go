@@ -74,6 +74,9 @@ const (
 // loginpace is the package that the Kafka bus and the database adapters share.
 const loginpace = "internal/loginpace"
 
+// servercert is the package that learns when the certificates of outside servers expire.
+const servercert = "internal/servercert"
+
 // bilingual is the package for texts and errors in both languages, which every folder may import.
 const bilingual = "internal/bilingual"
 
@@ -256,7 +259,7 @@ func checkFolderImport(f *File, imported string, allowed map[string][]string) []
 	}
 	from, _, _ := strings.Cut(f.Path, "/")
 	to, _, _ := strings.Cut(target, "/")
-	shared := []string{freeport, leaktest, midnight, daemon, loginpace, bilingual, yamltext}
+	shared := []string{freeport, leaktest, midnight, daemon, loginpace, servercert, bilingual, yamltext}
 	if slices.Contains(allowed[from], to) || slices.Contains(shared, target) {
 		return nil
 	}

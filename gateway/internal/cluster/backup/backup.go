@@ -50,6 +50,7 @@ import (
 	"gongji/gateway/internal/support/scratch"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/internal/bilingual"
+	"gongji/internal/servercert"
 )
 
 // Errors of backups.
@@ -267,6 +268,8 @@ type Deps struct {
 	Trust *Trust
 	// Files is optional. With it, the settings of an S3 store are read again when they change.
 	Files *textfile.Watch
+	// Certificates is optional. It learns when the certificate of an S3 store expires.
+	Certificates *servercert.List
 	// Scratch is optional. Verify and Restore download the state there.
 	Scratch scratch.Space
 }
@@ -292,7 +295,7 @@ func Open(address, s3File string, d Deps) (*Target, error) {
 		t.dir, t.raw = address, folder(address)
 	} else {
 		var err error
-		if t.raw, err = openBucket(address, s3File, d.Files); err != nil {
+		if t.raw, err = openBucket(address, s3File, d); err != nil {
 			return nil, err
 		}
 	}

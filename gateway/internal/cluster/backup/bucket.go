@@ -27,6 +27,7 @@ import (
 
 	"gongji/gateway/internal/support/textfile"
 	"gongji/internal/bilingual"
+	"gongji/internal/servercert"
 	"gongji/internal/yamltext"
 )
 
@@ -69,14 +70,14 @@ type bucket struct {
 	listsV1 atomic.Bool // the store has only the first version of the listing
 }
 
-func openBucket(address, file string, files *textfile.Watch) (*bucket, error) {
+func openBucket(address, file string, d Deps) (*bucket, error) {
 	rest, ok := strings.CutPrefix(address, "s3://")
 	rest = strings.TrimRight(rest, "/")
 	if !ok || file == "" || !fs.ValidPath(rest) || strings.ContainsAny(rest, "@:?#") {
 		return nil, bilingual.Errorf("%w: specify s3://BUCKET/PREFIX together with --s3-file",
 			"请同时给出 s3://桶/前缀 和 --s3-file", ErrSettings)
 	}
-	client, err := watchClient(file, files)
+	client, err := watchClient(file, d)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrSettings, file, err)
 	}
@@ -85,10 +86,10 @@ func openBucket(address, file string, files *textfile.Watch) (*bucket, error) {
 }
 
 // watchClient follows new keys and authorities. Another endpoint could lack what this node has already uploaded.
-func watchClient(file string, files *textfile.Watch) (*textfile.Cache[*minio.Client], error) {
+func watchClient(file string, d Deps) (*textfile.Cache[*minio.Client], error) {
 	var host string
-	return textfile.NewCacheFunc(files, "backup.s3_file or second_s3_file", func() (*minio.Client, error) {
-		client, err := newClient(file)
+	return textfile.NewCacheFunc(d.Files, "backup.s3_file or second_s3_file", func() (*minio.Client, error) {
+		client, err := newClient(file, d.Certificates)
 		if err != nil {
 			return nil, err
 		}
@@ -128,7 +129,7 @@ func readSettings(file string) (bucketSettings, error) {
 	return s, nil
 }
 
-func newClient(file string) (*minio.Client, error) {
+func newClient(file string, certificates *servercert.List) (*minio.Client, error) {
 	s, err := readSettings(file)
 	if err != nil {
 		return nil, err
@@ -144,6 +145,7 @@ func newClient(file string) (*minio.Client, error) {
 			return nil, err
 		}
 	}
+	certificates.Watch("S3 "+u.Host, secure)
 	lookup := minio.BucketLookupPath
 	if s.VirtualHost {
 		lookup = minio.BucketLookupDNS
@@ -151,11 +153,11 @@ func newClient(file string) (*minio.Client, error) {
 	return minio.New(u.Host, &minio.Options{
 		Creds: credentials.NewStaticV4(s.AccessKey, s.SecretKey, ""), Secure: u.Scheme == "https",
 		Region: cmp.Or(s.Region, signingRegion), BucketLookup: lookup, MaxRetries: callAttempts,
-		Transport: &http.Transport{
+		Transport: &servercert.Transport{Transport: &http.Transport{
 			DialContext: (&net.Dialer{Timeout: connectTime}).DialContext, TLSClientConfig: secure,
 			TLSHandshakeTimeout: connectTime, ResponseHeaderTimeout: time.Minute, IdleConnTimeout: time.Minute,
 			DisableCompression: true,
-		},
+		}},
 	})
 }
 

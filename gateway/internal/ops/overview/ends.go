@@ -54,7 +54,8 @@ var expiryWords = map[trust.Kind]admin.End{
 	},
 	trust.KindTLS: {
 		Kind: say("TLS certificate", "TLS 证书"),
-		Do:   say("Replace the file of that setting. No restart is needed.", "更换该配置项的文件，无需重启"),
+		Do: say("Replace the file of that setting, or the certificate of that server. The nodes need no restart.",
+			"更换该配置项的文件或该服务器的证书，节点无需重启"),
 	},
 	trust.KindTLSAuthority: {
 		Kind: say("TLS CA certificate", "TLS CA 证书"),
