@@ -270,11 +270,17 @@ func (c *coreReading) addOpenHolds(v ledger.View, page []adapters.OpenHold) erro
 	return nil
 }
 
-// selectRefs adds the holds that are open in the backup, and drops what is not the gateway's or has ended in the
-// backup.
+// selectRefs adds the holds that are open in the backup, and the backing holds of wallets with a pending call. It drops
+// what is not the gateway's or has ended in the backup.
 func (c *coreReading) selectRefs(v ledger.View) error {
 	failed := v.VisitOpen(ledger.OpenVisitors{Holds: func(h *ledger.HoldRecord) bool {
 		c.note(h.ID)
+		return true
+	}, Covers: func(cover *ledger.Cover) bool {
+		if cover.Call != 0 { // The call may have been executed before the first entry that was read.
+			_, ref := cover.FindCalledHold()
+			c.note(ref)
+		}
 		return true
 	}})
 	for _, ref := range slices.Collect(maps.Keys(c.refs)) {

@@ -4,6 +4,7 @@ package grantimport_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gongji/gateway/client"
@@ -150,4 +151,36 @@ func TestCorrectedPersonDoublesNoGrant(t *testing.T) {
 		w.wantCorrection("imported", "", right)
 		w.wantAccount(w.payer, "balance 10000.00, held 200.00, quota 0.00")
 	})
+}
+
+// TestLostImportWithoutABackingHoldPaysOnce: the wallet is spent while the core system has not held its
+// money yet, so that system shows only the payment. An import or a correction may have brought that money.
+func TestLostImportWithoutABackingHoldPaysOnce(t *testing.T) {
+	t.Parallel()
+	for _, isCorrection := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, true, nil)
+			row := newRow(w.payer, w.child, wallet("300.00"))
+			send, unheld, held := func(want string) { w.wantImport(want, row) }, "waiting core_unavailable", "imported"
+			if isCorrection {
+				w.wantImport("imported", newRow(w.payer, w.child, wallet("0.00")))
+				send, unheld, held = func(want string) { w.wantCorrection(want, "", row) }, "corrected", "corrected"
+			}
+			backup := w.home.Group.Backup()
+			w.rejectsBacking.Store(true)
+			send(unheld)
+			p, err := w.home.MakePayment(t.Context(), w.child, "local", "300.00", func(r *client.PaymentRequest) {
+				r.Confirm, r.DecideWithinSeconds, r.Purpose = client.ConfirmAuto, nil, "inpatient"
+			})
+			if err != nil || p.Captured != "300.00" {
+				t.Fatalf("%+v, %v", p, err)
+			}
+			w.rejectsBacking.Store(false)
+			w.restore(func() error {
+				return w.Restore(t.Context(), beijing, backup.Then(ledger.EncodeCommand(&ledger.Restored{})))
+			})
+			send(held)
+			w.wantPaid(w.child, "200.00", "0.00")
+		})
+	}
 }

@@ -2,12 +2,14 @@ package grantimport_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -41,10 +43,26 @@ type world struct {
 	core  *adaptertest.SimCore // of Beijing; nil with the embedded account store
 	fresh int
 
+	rejectsBacking atomic.Bool // makes the core system reject backing holds
+
 	approved map[string][]admin.GrantChange // by the ID of a correction
 
 	payer, second regiontest.Person // in Beijing, with 10,000.00 each and a quota of 6,000.00
 	mother, child regiontest.Person // in Shanghai and in Beijing
+}
+
+// backingGate is a core system that rejects backing holds while isShut is set.
+type backingGate struct {
+	*adaptertest.SimCore
+
+	isShut *atomic.Bool
+}
+
+func (g backingGate) Hold(ctx context.Context, c adapters.Call, p adapters.Person, amount, floor int64) (int64, error) {
+	if _, _, isBacking := ledger.ParseReserveRef(c.Ref); isBacking && g.isShut.Load() {
+		return 0, &adapters.RefusedError{Reason: adapters.ReasonStatus}
+	}
+	return g.SimCore.Hold(ctx, c, p, amount, floor)
 }
 
 // inBothStores runs a test with the embedded account store, and with a core system.
@@ -78,7 +96,7 @@ func newWorldAt(t *testing.T, format int, hasCore bool, rules func(federation.Re
 		w.core = adaptertest.NewCoreWith(adaptertest.SimOptions{Seed: 1, Clock: time.Now, Claims: adapters.Capabilities{
 			NativeHolds: true, RemembersRefusals: true, ReleaseIsFinal: true, Premiums: true,
 		}})
-		c.Cores = map[federation.Region]adapters.Core{beijing: w.core}
+		c.Cores = map[federation.Region]adapters.Core{beijing: backingGate{w.core, &w.rejectsBacking}}
 	}
 	var err error
 	w.Federation, err = regiontest.New(c)

@@ -88,6 +88,9 @@ func continueLostGrant(x *journal.Tx, g *ledger.GrantRecord) {
 	}
 	BookNamedHolds(x, g)
 	DoubtLaterWallet(x, g)
+	if g.Origin != nil {
+		doubtImportedMoney(x, g)
+	}
 	InferGrants(x, string(g.Beneficiary))
 	if c := x.Covers.Get(g.ID); c != nil && g.Reserve.Left < g.Terms.Limit {
 		c.Drawn = 0

@@ -187,7 +187,7 @@ func declineForNow(x *journal.Tx, now time.Time, h *ledger.HoldRecord, cause cod
 // system is only recorded here. The leader makes that call, and ApplyCoreResult continues with its result.
 func RunHoldActions(x *journal.Tx, now time.Time, h *ledger.HoldRecord, actions []hold.Action) {
 	before := hold.State(journal.LastState(h.StateChanges))
-	wasOpen := !before.Final()
+	wasOpen, counted := !before.Final(), h.Counted
 	for len(actions) > 0 && x.Err == nil {
 		action := actions[0]
 		actions = actions[1:]
@@ -215,6 +215,9 @@ func RunHoldActions(x *journal.Tx, now time.Time, h *ledger.HoldRecord, actions 
 	// A step without any action can change the state too.
 	h.StateChanges = ledger.AddStateChange(h.StateChanges, now, uint8(h.State))
 	updateHoldUse(x, h)
+	if h.InCore && h.IsDrawn() && h.Counted < counted {
+		withholdFromReturn(x, h.GrantID)
+	}
 	x.PostMovements(h)
 	x.PublishHold(h)
 	x.CountHold(h)

@@ -266,6 +266,8 @@ func correctWallet(x *journal.Tx, c *correction) {
 	if d := FindWalletDoubt(x, g.ID); d != nil { // This may repeat a lost correction, whose money was spent.
 		d.Gap += by
 		Withhold(x, g, d)
+	} else if r.Left == by-settled { // The wallet was empty.
+		doubtImportedMoney(x, g)
 	}
 	if by > undone {
 		announceTopUp(x, g, g.FirstTopUp(by-undone))

@@ -2,9 +2,10 @@ package payer
 
 // This file keeps a wallet from paying again what an unattributed hold may have taken from it.
 //
-// Every payment from a wallet changes its backing holds in the core system. A wallet whose backing holds are those of
-// the backup has therefore paid nothing. Any other wallet has a gap between its records and what the core system held
-// for it. The gap is withheld, up to the sum of the unattributed holds. Withheld money is not held in the core system.
+// Every payment from a wallet changes its backing holds in the core system. A wallet that still has the backing holds
+// of the backup has therefore paid nothing. Any other wallet, including one whose money had no backing hold, has a gap
+// between its records and what the core system held for it. The gap is withheld, up to the sum of the unattributed
+// holds. Withheld money is not held in the core system.
 
 import (
 	"cmp"
@@ -75,6 +76,36 @@ func withholdFromTopUp(x *journal.Tx, g *ledger.GrantRecord, t *ledger.TopUp) {
 		d.Gap, d.Placed = d.Gap+t.Amount, slices.Delete(d.Placed, i, i+1)
 	}
 	Withhold(x, g, d)
+}
+
+// withholdFromReturn is called when a hold has given money back to a wallet that may have had too little to withhold
+// its gap.
+func withholdFromReturn(x *journal.Tx, grantID string) {
+	d := FindWalletDoubt(x, grantID)
+	if d == nil || x.ReplaysBefore(ledger.FormatResults) || x.History.IsPending(x.Self) {
+		return
+	}
+	if g := x.Grants.Get(d.Cover.GrantID); g != nil {
+		Withhold(x, g, d)
+	}
+}
+
+// doubtImportedMoney is called when an import has put money into an empty wallet. Unlike a top-up, that money can be
+// spent without ever having a backing hold. The import may therefore repeat a lost one of which no source knows.
+func doubtImportedMoney(x *journal.Tx, g *ledger.GrantRecord) {
+	if x.ReplaysBefore(ledger.FormatResults) || !x.TracksDoubts() || x.Config.Book != nil || g.Reserve.Left == 0 ||
+		FindWalletDoubt(x, g.ID) != nil {
+		return
+	}
+	holds, err := x.View().ListDoubtfulHolds(string(g.Payer), x.Now)
+	x.Fail(err)
+	var used money.Amount
+	for _, h := range holds {
+		used += FindHoldDoubt(x, h.ID).Counted.Open
+	}
+	if used > 0 {
+		Withhold(x, g, &ledger.WalletDoubt{Cover: ledger.CoverFacts{GrantID: g.ID}, Gap: min(used, g.Reserve.Left)})
+	}
 }
 
 // Withhold takes out of a wallet what unattributed holds may have spent, and gives back what they cannot have spent.

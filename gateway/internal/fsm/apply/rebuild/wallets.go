@@ -4,8 +4,10 @@ package rebuild
 // payer withholds that gap.
 
 import (
+	"cmp"
 	"slices"
 
+	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/apply/payer"
@@ -26,9 +28,13 @@ func doubtCover(x *journal.Tx, c *ledger.Cover, f *ledger.CoverFacts) {
 		return
 	case c != nil && c.Call == 0 && !c.Short && f.Number <= c.Number && slices.Equal(c.Holds, f.Open):
 		return
-	case d == nil:
-		d = &ledger.WalletDoubt{Gap: -money.Max, Since: x.History.LostFrom}
 	}
+	refreshDoubt(x, c, f)
+}
+
+// refreshDoubt stores what the core system has shown about a wallet, so that measureGaps measures it.
+func refreshDoubt(x *journal.Tx, c *ledger.Cover, f *ledger.CoverFacts) {
+	d := cmp.Or(payer.FindWalletDoubt(x, f.GrantID), &ledger.WalletDoubt{Gap: -money.Max, Since: x.History.LostFrom})
 	if c != nil && (!d.Fresh || d.Cover.GrantID != f.GrantID) {
 		d.Drawn = c.Drawn
 	}
@@ -56,25 +62,57 @@ func measureGaps(x *journal.Tx) {
 	if x.ReplaysBefore(ledger.FormatRoutine) {
 		return
 	}
-	var unbacked []*ledger.Cover // the core system shows nothing of their payments
+	unplaced := sumUnplacedHolds(x)
+	var unbacked []*ledger.Cover
 	x.Fail(x.View().Covers(func(c *ledger.Cover) bool {
-		if c.Short && len(c.Holds) == 0 {
+		if mayHavePaidUnseen(x, c, unplaced[c.GrantID]) {
 			unbacked = append(unbacked, c)
 		}
 		return true
 	}))
 	for _, c := range unbacked {
-		doubtCover(x, c, &ledger.CoverFacts{GrantID: c.GrantID})
+		refreshDoubt(x, c, &ledger.CoverFacts{GrantID: c.GrantID})
 	}
 	for _, d := range payer.ListWalletDoubts(x) {
 		if d.Fresh {
-			measureGap(x, d)
+			measureGap(x, d, unplaced[d.Cover.GrantID])
 		}
 	}
 	payer.AdjustWallets(x)
 }
 
-func measureGap(x *journal.Tx, d *ledger.WalletDoubt) {
+// sumUnplacedHolds returns what each wallet has given to holds that the core system has not placed. If it has rejected
+// them in the lost interval, that money has returned to the wallet, and may have been spent.
+func sumUnplacedHolds(x *journal.Tx) map[string]money.Amount {
+	sums := map[string]money.Amount{}
+	if x.ReplaysBefore(ledger.FormatResults) {
+		return sums
+	}
+	x.Fail(x.View().VisitOpen(ledger.OpenVisitors{Holds: func(h *ledger.HoldRecord) bool {
+		if h.InCore && h.IsDrawn() && h.Placed.IsZero() {
+			sums[h.GrantID] += h.Counted
+		}
+		return true
+	}}))
+	return sums
+}
+
+// mayHavePaidUnseen reports whether a wallet may have had money without any backing hold. The core system then shows
+// nothing of its payments. The leader has queried every backing hold that may have been requested before the restore,
+// so a wallet without a fresh doubt has never sent its pending call.
+func mayHavePaidUnseen(x *journal.Tx, c *ledger.Cover, unplaced money.Amount) bool {
+	if x.ReplaysBefore(ledger.FormatResults) {
+		return c.Short && len(c.Holds) == 0
+	}
+	isBacked := len(c.Holds) > 1 || len(c.Holds) == 1 && c.Call != hold.CallHold
+	if isBacked || c.Due.IsZero() && unplaced == 0 { // A cover that lacks money always has a deadline.
+		return false
+	}
+	d := payer.FindWalletDoubt(x, c.GrantID)
+	return d == nil || !d.Fresh
+}
+
+func measureGap(x *journal.Tx, d *ledger.WalletDoubt, unplaced money.Amount) {
 	c, g := x.Covers.Get(d.Cover.GrantID), x.Grants.Get(d.Cover.GrantID)
 	d.Fresh = false
 	if c == nil || g == nil {
@@ -82,7 +120,7 @@ func measureGap(x *journal.Tx, d *ledger.WalletDoubt) {
 		payer.KeepWalletDoubt(x, d)
 		return
 	}
-	gap := g.Reserve.Left + d.Withheld - g.Reserve.Overdrawn - d.ProvenLeft()
+	gap := g.Reserve.Left + unplaced + d.Withheld - g.Reserve.Overdrawn - d.ProvenLeft()
 	for _, t := range c.TopUps { // they may have been done and spent
 		gap += t.Amount
 	}
