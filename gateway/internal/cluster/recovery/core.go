@@ -102,6 +102,9 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 			return err
 		}
 	}
+	if err = c.readShortfalls(ctx); err != nil {
+		return err
+	}
 	if err = c.releaseOrphans(ctx); err != nil {
 		return err
 	}

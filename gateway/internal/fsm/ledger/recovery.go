@@ -33,7 +33,7 @@ const (
 	partClue       = "c" // clue, its value, hold id → nothing
 	PartDoubtTotal = "d" // DoubtTotal
 	PartWallet     = "w" // tag of a grant → WalletDoubt
-	PartUnproven   = "n" // id of a hold whose grant was inferred or named by operators → nothing
+	PartUnproven   = "n" // id of a hold with an unproven grant, or of a payment that may lack a shortfall → nothing
 	PartDelayedEnd = "e" // person number → nothing: the end of a grant waits for lost life events
 
 	PartRefusedAmount = "a" // id of a recovered payment, amount of a possible duplicate → nothing

@@ -34,6 +34,8 @@ type billCall struct {
 	// These are the records as the last read has found them. Each is nil if there is none.
 	record  *ledger.RequestRecord
 	payment *ledger.PaymentRecord
+	// mayLackShortfall means that a restore may have lost a shortfall of the payment, and its alarm is open.
+	mayLackShortfall bool
 }
 
 // read reads the request's record and its payment. It fails while a recovery may still change either.
@@ -62,8 +64,13 @@ func (c *billCall) readFrom(v ledger.View) error {
 		return c.s.newRefusal(code.ArchiveUnavailable)
 	case v.IsIncomplete(&history, c.payment.ID, c.payment):
 		return c.s.newRefusal(code.RegionRecovering)
+	case c.payment.Recovery == nil:
+		return nil
 	}
-	return nil
+	marks := state.Keys(v.State, state.Key(state.KeyRecovery, ledger.PartUnproven+c.payment.ID), "", 1)
+	a, err := v.Alarm(ledger.AlarmRecoveryIncomplete, c.payment.ID)
+	c.mayLackShortfall = len(marks) > 0 && a != nil && a.IsOpen()
+	return err
 }
 
 // awaitPayment waits at most the given time until enough reports true for the payment. It reads the records again.

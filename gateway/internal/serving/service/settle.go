@@ -35,6 +35,10 @@ var (
 		"The person's home region states that no premium is due for this insured year. Collect nothing.",
 		"参保地核定此人该参保年度无需缴费，请勿收取。",
 	}
+	billMayBePaid = explanation{
+		"This request may have been paid before a restore. Collect nothing, and ask the region's operators.",
+		"该请求可能在还原之前已经付款。请勿收款，并联系统筹区操作员。",
+	}
 	billIsInUse = explanation{
 		"Another payment of this bill or premium has not ended yet. Collect nothing, and try again later.",
 		"该账单或保费的另一笔支付尚未办结。请勿收款，稍后重试。",
@@ -129,6 +133,8 @@ func (c *billCall) takeSettleStep(
 	switch p := c.payment; {
 	case c.record.Closing != nil:
 		return new(c.closedResult()), nil
+	case c.mayLackShortfall:
+		return new(newResult(client.ResultPending, client.ReasonInProgress, billMayBePaid)), nil
 	case p.State == payment.Held && !p.MayBeCompletion():
 		return nil, c.confirm(ctx)
 	case p.IsUnpaid() && !isBlockingPremium(p):

@@ -6,6 +6,7 @@ import (
 	"context"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"gongji/adapters"
 )
@@ -13,6 +14,8 @@ import (
 // Recorder remembers the changing calls that reach a core, and lets a test answer in the core's place.
 type Recorder struct {
 	adapters.Core
+
+	ForgetsRefusals atomic.Bool // removes RemembersRefusals from the capabilities
 
 	mu     sync.Mutex
 	calls  []string // kind, reference
@@ -27,6 +30,13 @@ func (r *Recorder) recordCall(kind, ref string) error {
 		return nil
 	}
 	return r.answer(kind, ref)
+}
+
+// Capabilities returns those of the core, as far as the test has not removed any.
+func (r *Recorder) Capabilities() adapters.Capabilities {
+	c := r.Core.Capabilities()
+	c.RemembersRefusals = c.RemembersRefusals && !r.ForgetsRefusals.Load()
+	return c
 }
 
 // AnswerWith lets by see each later call first. If it returns an error, the call does not reach the core.

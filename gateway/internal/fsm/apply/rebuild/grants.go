@@ -11,6 +11,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
@@ -38,6 +39,7 @@ func Rebuild(x *journal.Tx, _ time.Time, c *ledger.Rebuild) state.Outcome {
 	}
 	for i := range c.Holds {
 		count(&s.Counts.Holds, rebuildHold(x, c.Source, &c.Holds[i]))
+		reportPossibleShortfall(x, c.Source, &c.Holds[i])
 		for j := range c.Refunds { // the next hold may need the money that came back
 			if c.Refunds[j].HoldID == c.Holds[i].ID {
 				count(&s.Counts.Refunds, payer.RebuildReturn(x, c.Source, &c.Refunds[j]))
@@ -60,6 +62,18 @@ func Rebuild(x *journal.Tx, _ time.Time, c *ledger.Rebuild) state.Outcome {
 	}
 	storeSource(x, s)
 	return state.Outcome{}
+}
+
+// reportPossibleShortfall raises the alarm of a local payment whose released hold may have had a rejected capture. It
+// also marks the payment as unproven, so that settle gives no final result while the alarm is open.
+func reportPossibleShortfall(x *journal.Tx, source federation.Region, f *ledger.HoldFacts) {
+	if x.ReplaysBefore(ledger.FormatResults) || source != x.Self || f.Take == 0 || hold.ParseEnd(f.End) != hold.Released {
+		return
+	}
+	if h := x.Holds.Get(f.ID); h != nil {
+		x.RaiseMoneyAlarm(ledger.AlarmRecoveryIncomplete, h.PaymentID, "", f.Take)
+		x.Set(state.Key(state.KeyRecovery, ledger.PartUnproven+h.PaymentID), nil)
+	}
 }
 
 // rebuildGrant applies the last notice that this region had sent about a grant. A grant that was made in the lost
