@@ -98,3 +98,16 @@ func TestRunningNodeNoticesLostCapture(t *testing.T) {
 	core.standby.Store(standby)
 	p.awaitCoreStatus("outdated copy")
 }
+
+// TestLostGenerationIsRaisedAgain: the generation is the only write that the core system has lost.
+func TestLostGenerationIsRaisedAgain(t *testing.T) {
+	t.Parallel()
+	nodes, core := newCoreNodes(t, 1)
+	backup := core.Backup()
+	startAll(t, nodes[0])
+	raised := awaitGeneration(t, core, 0)
+	core.Restore(backup)
+	if again := awaitGeneration(t, core, 0); again != raised {
+		t.Errorf("the generation is %+v, want %+v", again, raised)
+	}
+}

@@ -8,6 +8,8 @@ import (
 	"gongji/adapters"
 )
 
+var _ adapters.AccountsUser = (*Core)(nil)
+
 // OutsideAccounts implements adapters.AccountsUser.
 func (c *Core) OutsideAccounts() adapters.Accounts { return c.outside }
 

@@ -17,7 +17,7 @@ import (
 type coreRepair struct {
 	cli.RemoteAct
 
-	Since string `placeholder:"TIME" help:"Compare from this time instead: YYYY-MM-DD hh:mm:ss in Beijing, or RFC 3339."`
+	Since string `placeholder:"TIME" help:"Start here instead of finding the time: YYYY-MM-DD hh:mm:ss in Beijing."`
 }
 
 // Run compares the core system with the log, proposes the repair, and prints what is missing.

@@ -211,3 +211,21 @@ func TestRepairSkipsUnusedReferences(t *testing.T) {
 		}
 	})
 }
+
+// TestLifeEventAfterTheLossOfASite: the event must be entered again before the payer's grant can pay.
+func TestLifeEventAfterTheLossOfASite(t *testing.T) {
+	t.Parallel()
+	withUsedCore(t, 1, func(w *world, _ *realCore) {
+		database, _ := w.backUp()
+		w.pay(0, 100_00)
+		w.core.Restore(database)
+		w.restoreGateway(w.home.Group.Backup())
+		w.beginRecovery()
+		w.must(w.home.EnterLifeEvent(w.t.Context(), "event-1", ledger.LifeDied, w.payers[0], nil))
+		w.finishRecovery()
+		if w.repair(time.Time{}); w.tryHold(shanghai, 0, 1_00) != "" || w.isStopped() {
+			w.t.Errorf("the grant pays, or the region is stopped: %+v", w.loss())
+		}
+		w.wantBalance(opening - 100_00)
+	})
+}

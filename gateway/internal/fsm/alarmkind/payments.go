@@ -72,12 +72,12 @@ var paymentKinds = []Kind{
 				"it.",
 			"核心系统中该笔冻结仍未了结，但网关没有其记录或已将其结束。"),
 		Action: say(
-			"If the core system has lost data, run gateway core repair with the time of its backup. Otherwise, have "+
-				"its administrator find out who placed the hold.",
-			"如果核心系统丢失了数据，请按其备份的时间执行 gateway core repair。否则，请其管理员查明该冻结的来源。"),
+			"If the core system has lost data, run gateway core repair. Otherwise, have its administrator "+
+				"find out who placed the hold.",
+			"如果核心系统丢失了数据，请执行 gateway core repair。否则，请其管理员查明该冻结的来源。"),
 	},
 	{
-		Name: "core_lacks", Money: true, Command: "gateway core repair --since TIME --reason TEXT",
+		Name: "core_lacks", Money: true, Command: "gateway core repair --reason TEXT",
 		Label: say("lost by the core system", "核心系统缺失"),
 		ID:    say("hold, or the payment of a premium", "冻结，或保费的支付"),
 		Cause: say(
@@ -85,10 +85,9 @@ var paymentKinds = []Kind{
 				"account is wrong by this amount.",
 			"核心系统缺少其已确认的资金变动，或与网关的日志相矛盾。共济人账户因此相差该金额。"),
 		Action: say(
-			"Run gateway core repair with the time of the backup, or an earlier one if the last repair warned about "+
-				"its time. If the account lacks the money, run it again after the next credit. Only if that cannot correct "+
-				"it, record with gateway clearing settle that the agency collects or writes off the money.",
-			"按备份的时间执行 gateway core repair；如果上一次修复对时间有警告，请改用更早的时间。账户余额不足的，待下次划入后再执行。"+
+			"Run gateway core repair. If the account lacks the money, run it again after the next credit. Only if that "+
+				"cannot correct it, record with gateway clearing settle that the agency collects or writes off the money.",
+			"执行 gateway core repair。账户余额不足的，待下次划入后再执行。"+
 				"只有仍无法更正时，才用 gateway clearing settle 登记由经办机构另行收回或核销。"),
 	},
 	{

@@ -6,15 +6,19 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
+func sampleCoreMark() ledger.CoreMark {
+	return ledger.CoreMark{"h-2", "h-1", 4, 3, true, true, "h-1/1", "h-1/2", "h-3", "p-1", 5}
+}
+
 func sampleRecoveryCommands() []state.Command {
 	visit := ledger.Visit{"g-1", 200, sampleTime(1), "outpatient", "H1", "visit"}
-	mark, lost := ledger.CoreMark{"h-2", "h-1", 4, 3, true, true}, ledger.LostSum{1, 2}
+	mark, lost := sampleCoreMark(), ledger.LostSum{1, 2}
 	return []state.Command{
 		&ledger.NameHistory{"history", 2}, &ledger.Restored{true}, &ledger.Supersede{3, "core", 4},
 		&ledger.BeginRecovery{3, 4}, &ledger.FinishRecovery{3},
 		&ledger.AttributeHold{"h-1", "g-1"}, &ledger.FollowRecovery{"310000", 4, sampleTime(1), 5},
 		&ledger.IgnorePeer{3, "310000"}, &ledger.AttributeHolds{[]ledger.AttributeHold{{"h-1", "g-1"}}},
-		&ledger.MarkCore{true, &mark, true, &mark, 2},
+		&ledger.MarkCore{true, &mark, true, &mark, 2, true, []ledger.CoreMark{mark}},
 		&ledger.RepairCore{
 			sampleTime(1), sampleTime(2), lost, lost, lost, lost, lost, lost, lost, sampleTime(3),
 			[]ledger.LostMovement{{"h-1", 4, sampleTime(2)}},
@@ -73,7 +77,8 @@ func sampleRecoveryRecords() []sample {
 			[]ledger.CoverHold{{2, 3}},
 			sampleTime(1),
 		}),
-		of("core mark", ledger.CoreMark{"h-2", "h-1", 4, 3, true, true}),
+		of("core mark", sampleCoreMark()),
+		of("core write", ledger.CoreWrite{sampleCoreMark(), sampleTime(1)}),
 		of("inbox", ledger.InboxRecord{77}),
 		of("peer secret", ledger.PeerSecret{"310000", ledger.Envelope{"d-1", []byte("sealed")}, sampleTime(1)}),
 		of("source", ledger.Source{

@@ -54,9 +54,10 @@ func (t *term) readBack(ctx context.Context) error {
 	return (&corerepair.ReadBack{Repairer: t.s.Repairer(), CheckCore: t.s.CheckCore, SpareCalls: spare}).Run(ctx)
 }
 
-// checkForLookup is CheckCore, but lets a recovery look for the payers of the holds that an outdated system still has.
+// checkForLookup is CheckCore, but lets a recovery look people up in an outdated system. It must find the payers of lost
+// holds, and operators must enter lost life events before the region opens.
 func (s *Exchange) checkForLookup(ctx context.Context) error {
-	if in := s.Ledger.InForce(); in.CoreLoss.IsRecovering && in.History.IsPending(s.Self) {
+	if in := s.Ledger.InForce(); in.CoreLoss.IsRecovering && in.History.InRecovery() {
 		return nil
 	}
 	return s.CheckCore(ctx)
