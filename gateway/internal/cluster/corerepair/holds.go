@@ -50,9 +50,7 @@ func (r *run) repairHold(ctx context.Context, e *expected, found adapters.Hold) 
 	isDelayable := found.State == adapters.HoldNone && e.State == hold.Released && e.Checked
 	if gap.IsEmpty() && !mayDiffer && !isDelayable || e.isSettled() && gap.Amount() == 0 {
 		r.note(func(*ledger.ReportRepair) { markNewest(&r.agreed, e.ID, found) })
-		if e.PaymentID != "" && r.isRecent(e.changed) {
-			r.confirm(MarkOf(e.ID, found))
-		}
+		r.confirmHold(e, found, false)
 		return r.noteAgreement(e)
 	}
 	if e.isSettled() { // Its item must stay, so a further difference has an alarm under the item's ID.
@@ -77,10 +75,15 @@ func (r *run) repairHold(ctx context.Context, e *expected, found adapters.Hold) 
 			markNewest(&r.repeated, e.ID, found)
 		}
 	})
-	if e.compare(found) != before || e.PaymentID != "" && r.isRecent(e.changed) {
+	r.confirmHold(e, found, e.compare(found) != before)
+	return nil
+}
+
+// confirmHold marks a hold that was repeated, or that a payment has changed shortly before the repair.
+func (r *run) confirmHold(e *expected, found adapters.Hold, isRepeated bool) {
+	if isRepeated || e.PaymentID != "" && r.isRecent(e.changed) {
 		r.confirm(MarkOf(e.ID, found))
 	}
-	return nil
 }
 
 // noteAgreement ends the alarm and the item of a hold that a delayed call or an interrupted repair has corrected.

@@ -172,7 +172,7 @@ type table struct {
 func (w *world) readTable() table {
 	found := table{premium: w.core.PremiumRef(regiontest.CorePersonOf(w.patients[0]), adapters.PremiumResident, 2001)}
 	for i := range found.balance {
-		account, err := w.core.SimCore.Person(w.t.Context(), regiontest.CorePersonOf(w.payers[i]))
+		account, err := w.core.Person(w.t.Context(), regiontest.CorePersonOf(w.payers[i]))
 		w.must(err)
 		found.balance[i], found.held[i] = account.Balance, account.Held
 	}
@@ -200,6 +200,7 @@ func TestLostVoid(t *testing.T) {
 	t.Parallel()
 	for name, wait := range map[string]time.Duration{"late refund": time.Minute, "early refund": 0} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			withKeepingCore(t, func(w *world) {
 				id := w.pay(0, 100_00)
 				hold := regiontest.HoldOf(id)
@@ -242,6 +243,7 @@ func TestLostTransfer(t *testing.T) {
 	t.Parallel()
 	for name, suffix := range map[string]string{"Take": "/c", "Give": "/1"} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			core, claims := new(splitCore), adapters.Capabilities{RemembersRefusals: true, ReleaseIsFinal: true}
 			withCore(t, claims, func(c *faultyCore) adapters.Core { core.faultyCore = c; return core }, func(w *world) {
 				w.refund(w.pay(0, 100_00), 30_00)
@@ -260,8 +262,8 @@ func TestLostTransfer(t *testing.T) {
 	}
 }
 
-// TestEveryWriteHasATest fails if the adapter's contract gets a call that is neither known to be a read, nor lost
-// by a test.
+// TestEveryWriteHasATest fails if the adapter's contract gets a call that is neither known to be a read, nor
+// lost by a test.
 func TestEveryWriteHasATest(t *testing.T) {
 	t.Parallel()
 	reads := []string{

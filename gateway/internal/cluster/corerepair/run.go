@@ -24,7 +24,7 @@ const probeWait = time.Minute
 
 var (
 	errStopped = errors.New("corerepair: the repair has been stopped")
-	errTooLate = errors.New("corerepair: many older movements are missing too: repair again, without --since or with an earlier one")
+	errTooLate = errors.New("corerepair: many older movements are missing too: repair again without --since")
 )
 
 // step is one pass over a list of tasks.

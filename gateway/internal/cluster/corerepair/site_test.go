@@ -120,6 +120,7 @@ func TestLossOfARebuiltPayment(t *testing.T) {
 	t.Parallel()
 	for name, hasNotes := range map[string]bool{"certain": true, "unknown": false} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			withRealCore(t, adaptertest.SimOptions{Notes: hasNotes}, 0, 1, func(w *world, _ *realCore) {
 				w.pay(0, 1_00)
 				database, own := w.core.Backup(), w.home.Group.Backup()
@@ -146,8 +147,8 @@ func TestLossOfARebuiltPayment(t *testing.T) {
 	}
 }
 
-// TestRecoveryFromACopyIsRepeated: the restored nodes were given the address of an old copy. Only the right
-// system knows a local payment, which must not be paid again.
+// TestRecoveryFromACopyIsRepeated: the restored nodes were given the address of an old copy. Only the
+// right system knows a local payment, which must not be paid again.
 func TestRecoveryFromACopyIsRepeated(t *testing.T) {
 	t.Parallel()
 	withRealCore(t, adaptertest.SimOptions{Notes: true}, 0, 2, func(w *world, _ *realCore) {

@@ -54,7 +54,8 @@ func (r *Rebuilder) continueWithLoss(
 // findCoreLoss stops the accounts if the core system lacks a movement that this region has reported to a peer.
 func (r *Rebuilder) findCoreLoss(ctx context.Context, found *facts) error {
 	in := r.Ledger.InForce()
-	if r.IsMissing == nil || !corerepair.IsPossible(r.Core) || in.Format < ledger.FormatResults || in.CoreLoss.IsRecovering {
+	canRepair := r.IsMissing != nil && corerepair.IsPossible(r.Core) && in.Format >= ledger.FormatResults
+	if !canRepair || in.CoreLoss.IsRecovering {
 		return nil
 	}
 	marks, err := leader.ReadOwnState(r.Log, r.Ledger, func(v ledger.View) ([]ledger.CoreMark, error) {

@@ -60,6 +60,7 @@ func TestLostOwnShortfallIsRebuilt(t *testing.T) {
 	for _, kind := range []string{restoretest.InPlainCore, restoretest.InCoreWithNotes} {
 		for _, inBackup := range []string{"nothing", "held"} {
 			t.Run(kind+"/"+inBackup, func(t *testing.T) {
+				t.Parallel()
 				restoretest.Run(t, kind, true, func(w *restoretest.LostRegion) {
 					w.TakeBackup()
 					bill := newCashierBill(w, w.Son)
@@ -123,6 +124,7 @@ func TestUnprovenShortfallWaitsForOperators(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			restoretest.Run(t, restoretest.InRecordedCore, true, func(w *restoretest.LostRegion) {
 				w.TakeBackup()
 				bill := newCashierBill(w, w.Son)

@@ -25,8 +25,8 @@ func answerHolds(w *restoretest.LostRegion, prefix string, err error) {
 	})
 }
 
-func rejectHolds(w *restoretest.LostRegion, prefix string) {
-	answerHolds(w, prefix, &adapters.RefusedError{Reason: adapters.ReasonUnknownPerson})
+func rejectBackingHolds(w *restoretest.LostRegion) {
+	answerHolds(w, "g-", &adapters.RefusedError{Reason: adapters.ReasonUnknownPerson})
 }
 
 // takeLateBackup waits until the recovery will no longer read the entries that the core system has now.
@@ -49,19 +49,19 @@ func listUnbackedStories() map[string]func(*restoretest.LostRegion, regiontest.P
 			_, err := w.Request(beijing, kin, "abandoned", "10.00")
 			w.Must(err)
 			takeLateBackup(w)
-			rejectHolds(w, "g-")
+			rejectBackingHolds(w)
 			passTime(10 * time.Minute)
 			w.Pay(shanghai, kin, "first", "10.00")
 		}
 	}
 	return map[string]func(*restoretest.LostRegion, regiontest.Person){
 		"rejected": func(w *restoretest.LostRegion, kin regiontest.Person) {
-			rejectHolds(w, "g-")
+			rejectBackingHolds(w)
 			w.Pay(beijing, kin, "first", "10.00")
 			takeLateBackup(w)
 		},
 		"retry without a response": func(w *restoretest.LostRegion, kin regiontest.Person) {
-			rejectHolds(w, "g-")
+			rejectBackingHolds(w)
 			w.Pay(beijing, kin, "first", "10.00")
 			passTime(5 * time.Second)
 			answerHolds(w, "g-", adapters.ErrUnknown)
@@ -72,7 +72,7 @@ func listUnbackedStories() map[string]func(*restoretest.LostRegion, regiontest.P
 		"empty, then refunded": func(w *restoretest.LostRegion, kin regiontest.Person) {
 			id := w.Pay(beijing, kin, "first", "100.00")
 			takeLateBackup(w)
-			rejectHolds(w, "g-")
+			rejectBackingHolds(w)
 			w.WantRefunded(beijing, id, "back", 90_00)
 		},
 	}
@@ -84,11 +84,12 @@ func TestUnbackedWalletPaysOnce(t *testing.T) {
 	t.Parallel()
 	for name, prepare := range listUnbackedStories() {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			restoretest.Run(t, restoretest.InRecordedCore, true, func(w *restoretest.LostRegion) {
 				kin, _ := w.AddFamily(regiontest.WithLimit("100.00"))
 				passTime(5 * time.Second)
 				prepare(w, kin)
-				rejectHolds(w, "g-")
+				rejectBackingHolds(w)
 				passTime(2 * time.Minute)
 				w.Pay(beijing, kin, "lost", "80.00")
 				w.RecoverFully()

@@ -20,7 +20,7 @@ const (
 // permitPage is one page of the stored people.
 type permitPage struct {
 	Holders []ledger.SealedItem // Key is the person number
-	Next    string       // where the next page begins; empty after the last one
+	Next    string              // where the next page begins; empty after the last one
 }
 
 // findPermitHolders reads the page that begins at a person number. It selects people by their masked numbers.

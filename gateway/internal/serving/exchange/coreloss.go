@@ -54,8 +54,8 @@ func (t *term) readBack(ctx context.Context) error {
 	return (&corerepair.ReadBack{Repairer: t.s.Repairer(), CheckCore: t.s.CheckCore, SpareCalls: spare}).Run(ctx)
 }
 
-// checkForLookup is CheckCore, but lets a recovery look people up in an outdated system. It must find the payers of lost
-// holds, and operators must enter lost life events before the region opens.
+// checkForLookup is CheckCore, but lets a recovery look people up in an outdated system. It must find the payers of
+// lost holds, and operators must enter lost life events before the region opens.
 func (s *Exchange) checkForLookup(ctx context.Context) error {
 	if in := s.Ledger.InForce(); in.CoreLoss.IsRecovering && in.History.InRecovery() {
 		return nil
@@ -139,9 +139,9 @@ func (t *term) askRefund(ctx context.Context, h *ledger.HoldRecord, r *ledger.Re
 	return nil, cmp.Or(t.propose(ctx, alarm), errAwaitsRepair)
 }
 
-// offsetRefund cancels a refund against the debit that a repair could not repeat, and credits only the rest. The refunds
-// of a hold take turns, so that each retry has the same amount. An open hold still has the payer's money, so its
-// refunds wait.
+// offsetRefund cancels a refund against the debit that a repair could not repeat, and credits only the rest. The
+// refunds of a hold take turns, so that each retry has the same amount. An open hold still has the payer's money, so
+// its refunds wait.
 func (t *term) offsetRefund(
 	ctx context.Context, h *ledger.HoldRecord, r *ledger.ReturnRecord, lack *ledger.Irregular, found adapters.Hold,
 ) (state.Command, error) {
