@@ -104,6 +104,7 @@ func (r *Repairer) comparePeriod(
 	job.SetProgress(0, int64(len(p.holds)+len(p.wallets)+len(p.premiums)+len(p.returns)))
 	for _, step := range []step{
 		{p.holds, c.countHold}, {p.wallets, c.countWallet}, {p.premiums, c.countPremium}, {p.returns, c.countReturn},
+		{p.olderWallets, c.checkOlderWallet}, {p.olderPremiums, c.checkOlderPremium},
 	} {
 		for page := range slices.Chunk(step.tasks, pageMax) {
 			if err = cmp.Or(r.workOnPage(ctx, page, step.work), job.Yield(ctx, len(page))); err != nil {
@@ -154,7 +155,7 @@ func (c *comparison) countHold(ctx context.Context, t task) error {
 	if e.isOlder(found, all.Since) && (all.Older.IsZero() || e.placedAt().Before(all.Older)) {
 		all.Older = e.placedAt()
 	}
-	c.differsEarly = c.differsEarly || e.isOlder(found, all.Since.Add(week))
+	c.differsEarly = c.differsEarly || e.mayBeOlder(found, all.Since.Add(week))
 	if !e.canRepeat(found, all.Since) {
 		all.Unrepeatable.Add(gap.Amount())
 		return nil
@@ -182,6 +183,19 @@ func (c *comparison) countWallet(ctx context.Context, t task) error {
 func (c *comparison) countPremium(ctx context.Context, t task) error {
 	gap, err := c.findPremiumGap(ctx, t.id)
 	c.add(&c.found.Premiums, t, gap.Amount())
+	return err
+}
+
+// checkOlderWallet counts nothing, because the repair of this period would not repeat it.
+func (c *comparison) checkOlderWallet(ctx context.Context, t task) error {
+	w, err := c.examineWallet(ctx, t, c.readStatus)
+	c.add(new(ledger.LostSum), t, max(w.lost, w.outdated))
+	return err
+}
+
+func (c *comparison) checkOlderPremium(ctx context.Context, t task) error {
+	gap, err := c.findPremiumGap(ctx, t.id)
+	c.add(new(ledger.LostSum), t, gap.Amount())
 	return err
 }
 

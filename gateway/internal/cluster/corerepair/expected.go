@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"gongji/adapters"
@@ -169,6 +170,12 @@ func (e *expected) isOlder(found adapters.Hold, since time.Time) bool {
 	}
 	return found.Held == 0 && gap.Hold+gap.Capture > 0 && e.placedAt().Before(since) ||
 		gap.Capture+gap.Release > 0 && e.Ended.Before(since) || gap.Refunds > recent
+}
+
+// mayBeOlder is isOlder, but assumes that the oldest refund is the missing one. The core system shows only their sum.
+func (e *expected) mayBeOlder(found adapters.Hold, since time.Time) bool {
+	isEarly := func(c credit) bool { return c.at.Before(since) }
+	return e.isOlder(found, since) || e.compare(found).Refunds > 0 && slices.ContainsFunc(e.credits, isEarly)
 }
 
 // canRepeat reports whether a repair may make any call for a hold. It never corrects a contradiction, and never takes

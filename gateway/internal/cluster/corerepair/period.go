@@ -46,6 +46,15 @@ type period struct {
 	premiums []task
 	returns  []task          // the suspense items of released money that were returned in the period
 	returned map[string]bool // the holds and wallets whose suspense items were returned in the period
+	// The newest wallets and premiums from before the period only show whether it begins too late.
+	olderWallets, olderPremiums []task
+}
+
+// keepNewest adds a task to a sorted list of at most olderMax.
+func keepNewest(list []task, t task) []task {
+	at, _ := slices.BinarySearchFunc(list, t, byTime)
+	list = slices.Insert(list, at, t)
+	return list[max(0, len(list)-olderMax):]
 }
 
 func (r *Repairer) readPeriod(ctx context.Context, job *leader.Job, since time.Time) (*period, error) {
@@ -117,9 +126,7 @@ func (p *period) addHold(v ledger.View, id string) error {
 		p.holds = append(p.holds, t)
 	case (h.Captured > 0 || !h.Placed.IsZero()) && !changed.Before(p.loss.LastExcuse()):
 		t.at = changed
-		at, _ := slices.BinarySearchFunc(p.older, t, byTime)
-		p.older = slices.Insert(p.older, at, t)
-		p.older = p.older[max(0, len(p.older)-olderMax):]
+		p.older = keepNewest(p.older, t)
 	}
 	return err
 }
@@ -131,8 +138,11 @@ func (p *period) addWallet(v ledger.View, id string) error {
 	if c == nil || g == nil {
 		return errors.Join(err, unread)
 	}
+	t := task{id: id, account: string(g.Payer), at: time.Unix(c.Changed, 0)}
 	if c.Call != 0 || max(c.Changed, p.loss.Changed.Unix()) >= p.since.Unix() || p.returned[id] {
-		p.wallets = append(p.wallets, task{id: id, account: string(g.Payer), at: time.Unix(c.Changed, 0)})
+		p.wallets = append(p.wallets, t)
+	} else if !t.at.Before(p.loss.LastExcuse()) {
+		p.olderWallets = keepNewest(p.olderWallets, t)
 	}
 	return nil
 }
@@ -147,8 +157,11 @@ func (p *period) addPremium(v ledger.View, key string) error {
 		return err
 	}
 	changed := ledger.LastChange(paid.StateChanges, paid.Created)
+	t := task{id: paid.ID, account: premium.Person, at: changed}
 	if premium.State.IsOpen() || !changed.Before(p.since) {
-		p.premiums = append(p.premiums, task{id: paid.ID, account: premium.Person, at: changed})
+		p.premiums = append(p.premiums, t)
+	} else if !changed.Before(p.loss.LastExcuse()) {
+		p.olderPremiums = keepNewest(p.olderPremiums, t)
 	}
 	return nil
 }
