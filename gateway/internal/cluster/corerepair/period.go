@@ -67,7 +67,7 @@ func (r *Repairer) readPeriod(ctx context.Context, job *leader.Job, since time.T
 		{state.KeyLife, ledger.PartReturned, p.addReturn},
 		{state.KeyHold, "", p.addHold},
 		{state.KeyCover, "", p.addWallet},
-		{state.KeyPremium, state.JoinKey("r"), p.addPremium},
+		{state.KeyPremium, state.JoinKey(ledger.KeyPremiumOf), p.addPremium},
 	} {
 		if err := r.scanKeys(ctx, job, state.Key(scan.letter, scan.part), scan.add); err != nil {
 			return nil, err
@@ -148,8 +148,8 @@ func (p *period) addWallet(v ledger.View, id string) error {
 }
 
 func (p *period) addPremium(v ledger.View, key string) error {
-	premium, err := v.Premium(key)
-	if premium == nil || !premium.Registered {
+	premium, err := readRegistered(v, ledger.LastPart(key))
+	if premium == nil {
 		return err
 	}
 	paid, err := v.Payment(premium.PaymentID)

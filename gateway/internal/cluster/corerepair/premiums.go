@@ -10,8 +10,11 @@ import (
 
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
 )
 
 // premiumDaysMax is how many days a premium's payment can stay open.
@@ -32,10 +35,28 @@ func readRegistered(v ledger.View, paymentID string) (*ledger.PremiumRecord, err
 		return nil, nil //nolint:nilnil // There is none.
 	}
 	p, err := v.Premium(string(key))
-	if p == nil || !p.Registered || p.PaymentID != paymentID {
+	if err != nil || p != nil && p.Registered && p.PaymentID == paymentID {
+		return p, err
+	}
+	return readRecovered(v, string(key), paymentID)
+}
+
+// readRecovered describes a premium that a mandate has collected in the lost interval of a restore, or returns nil. The
+// gateway captures such a payment only after its registration. The result is not marked as Registered.
+func readRecovered(v ledger.View, key, paymentID string) (*ledger.PremiumRecord, error) {
+	paid, err := v.Payment(paymentID)
+	if paid == nil || paid.Recovery == nil || paid.Recovery.Unsettled || paid.State != payment.Captured {
 		return nil, err
 	}
-	return p, nil
+	history, err := v.History()
+	if paid.Premium == "" && (!paid.Recovery.Lost || !v.FitsPlatform(history.ID, paymentID, ledger.PremiumPlatform)) {
+		return nil, err
+	}
+	parts := state.SplitKey([]byte(key))
+	return &ledger.PremiumRecord{
+		Purpose: policy.Purpose(parts[1]), Year: ledger.ParsePeriod(parts[2]), Person: parts[3],
+		Amount: paid.CapturedSum(), PaymentID: paymentID,
+	}, err
 }
 
 // readPremium returns nil if the core system need not have the premium of a payment.
@@ -126,7 +147,7 @@ func (r *run) repairPremium(ctx context.Context, t task) error {
 	err = r.move(ctx, p.PaymentID, func(ctx context.Context) error {
 		// A rejection of the person would use up the reference.
 		isPaid, failed := p.register.PremiumPaid(ctx, p.who, purpose, p.Year)
-		if failed != nil {
+		if failed != nil || isPaid && !p.Registered { // A recovered payment may have come from another platform.
 			return failed
 		}
 		wasLost = wasLost || !isPaid

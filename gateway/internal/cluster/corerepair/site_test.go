@@ -230,3 +230,28 @@ func TestLifeEventAfterTheLossOfASite(t *testing.T) {
 		w.wantBalance(opening - 100_00)
 	})
 }
+
+// TestPremiumAfterTheLossOfASite: only the payer's region still knows the premium.
+func TestPremiumAfterTheLossOfASite(t *testing.T) {
+	t.Parallel()
+	withKeepingCore(t, func(w *world) {
+		_, err := w.home.Put(w.t.Context(), &ledger.NameHistory{ID: "history"})
+		w.must(err)
+		pay := w.preparePremium()
+		passTime(time.Minute)
+		database, own := w.core.Backup(), w.home.Group.Backup()
+		pay()
+		want := w.readTable()
+		w.core.Restore(database)
+		w.restoreGateway(own)
+		w.beginRecovery()
+		w.finishRecovery()
+		if passTime(time.Minute); !w.isStopped() {
+			w.t.Error("the loss is not noticed")
+		}
+		w.repair(time.Time{})
+		if got := w.readTable(); got != want || want.premium == "" {
+			w.t.Errorf("the accounts are %+v, want %+v", got, want)
+		}
+	})
+}

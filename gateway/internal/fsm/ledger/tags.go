@@ -162,6 +162,11 @@ func tagBill(hash federation.Hash, history, institution, bill string) string {
 	return TagPart(hash, billLetters, history, institution, strings.TrimSpace(bill))
 }
 
+// FitsPlatform reports whether the tag of a payment can be that of a platform. One in 1,024 others fits too.
+func (v View) FitsPlatform(history, paymentID, platform string) bool {
+	return strings.HasPrefix(TagOf(paymentID), TagPart(v.hash, TagPlatform, history, platform))
+}
+
 // BillTag returns the digest of a bill that a core system stores with a hold. It is empty in a history without an id.
 func (v View) BillTag(h *History, institution, bill string) string {
 	return tagBill(v.hash, h.ID, institution, bill)

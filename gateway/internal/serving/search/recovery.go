@@ -10,6 +10,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
 )
 
 // recoveryAlarmsMax limits the alarms in the report. The list of alarms has the others.
@@ -85,7 +86,11 @@ func (j Judge) DescribeRecovery(v ledger.View, directory *federation.Directory) 
 			return out, err
 		}
 	}
-	out.Tasks = listRecoveryTasks(&out)
+	loss, err := state.Value[ledger.CoreLoss](v.State, state.KeyMeta, ledger.MetaCoreLoss)
+	if err != nil {
+		return out, err
+	}
+	out.Tasks = listRecoveryTasks(&out, loss.IsRecovering)
 	return out, j.addRecoveryAlarms(v, &out)
 }
 
@@ -171,7 +176,7 @@ func describeSource(v ledger.View, h ledger.History, s *ledger.Source) (admin.Re
 	return out, err
 }
 
-func listRecoveryTasks(r *admin.Recovery) []admin.RecoveryTask {
+func listRecoveryTasks(r *admin.Recovery, needsRepair bool) []admin.RecoveryTask {
 	tasks := []admin.RecoveryTask{}
 	add := func(code string, what admin.Words, commands ...string) {
 		tasks = append(tasks, admin.RecoveryTask{Code: code, What: what, Commands: commands})
@@ -208,6 +213,12 @@ func listRecoveryTasks(r *admin.Recovery) []admin.RecoveryTask {
 			"Two operators finish the recovery, which reopens the region. Peers that are not compared yet do not block it.",
 			"由两名操作员结束恢复处理，恢复支付。未完成比对的统筹区不影响此步骤。"),
 			"gateway recovery finish")
+	}
+	if needsRepair {
+		add("repair", say("The core system has lost data too. Two operators repair it as soon as the recovery is finished. "+
+			"Until then, this region's accounts pay nothing, and their refunds wait.",
+			"核心系统也丢失了数据。恢复处理结束后，请两名操作员立即修复。在此之前，本统筹区的账户无法支付，其退费也会等待。"),
+			"gateway core repair --reason TEXT")
 	}
 	return tasks
 }

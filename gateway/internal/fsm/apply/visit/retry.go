@@ -58,8 +58,7 @@ func findTaggedPlatform(x *journal.Tx, paymentID string) string {
 }
 
 func fitsPlatform(x *journal.Tx, paymentID, platform string) bool {
-	return strings.HasPrefix(ledger.TagOf(paymentID),
-		ledger.TagPart(x.Config.Hash, ledger.TagPlatform, x.History.ID, platform))
+	return x.View().FitsPlatform(x.History.ID, paymentID, platform)
 }
 
 // checkRetry handles a new payment request that may repeat a lost one. true means that the Outcome is its response.
