@@ -32,6 +32,7 @@ type expected struct {
 	lack      *ledger.Irregular // what an earlier repair could not repeat, or nil
 
 	isPayerCertain bool
+	wasResolved    bool // An operator has resolved the alarm of its release, so it may have been credited by hand.
 }
 
 // credit is a refund that has reached the account, directly or as the return of a suspense item.
@@ -58,7 +59,20 @@ func describe(v ledger.View, h *ledger.HoldRecord) (*expected, error) {
 	}
 	var unread error
 	e.lack, unread = v.CoreLack(h.ID)
-	return e, errors.Join(err, unread, e.addSuspended(v))
+	if err = errors.Join(err, unread); err == nil && h.State.Final() && h.Captured == 0 {
+		e.wasResolved, err = wasResolved(v, h.ID)
+	}
+	return e, errors.Join(err, e.addSuspended(v))
+}
+
+// wasResolved reports whether an operator has resolved an alarm about a lost write.
+func wasResolved(v ledger.View, id string) (bool, error) {
+	for _, what := range []string{ledger.AlarmCoreLacks, ledger.AlarmHoldForgotten} {
+		if a, err := v.Alarm(what, id); err != nil || a != nil && !a.IsOpen() && a.By != ledger.ByGateway {
+			return err == nil, err
+		}
+	}
+	return false, nil
 }
 
 func (e *expected) addRefund(v ledger.View, r *ledger.ReturnRecord) error {
@@ -182,8 +196,8 @@ func (e *expected) mayBeOlder(found adapters.Hold, since time.Time) bool {
 // money from an account that a recovery has only inferred.
 func (e *expected) canRepeat(found adapters.Hold, since time.Time) bool {
 	isGuess := found.Held == 0 && e.needed() > 0 && !e.isPayerCertain
-	return !e.isSettled() && !isGuess && !e.isSuspenseLost(found) && !e.isOlder(found, since) &&
-		e.compare(found).Other == 0
+	return !e.isSettled() && !e.wasResolved && !isGuess && !e.isSuspenseLost(found) &&
+		!e.isOlder(found, since) && e.compare(found).Other == 0
 }
 
 // examine compares a hold while payments continue. It returns nil if the hold agrees, or if a call is in progress.

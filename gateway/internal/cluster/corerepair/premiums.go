@@ -49,7 +49,8 @@ func readRecovered(v ledger.View, key, paymentID string) (*ledger.PremiumRecord,
 		return nil, err
 	}
 	history, err := v.History()
-	if paid.Premium == "" && (!paid.Recovery.Lost || !v.FitsPlatform(history.ID, paymentID, ledger.PremiumPlatform)) {
+	mayBeCollected := paid.Recovery.Untagged || v.FitsPlatform(history.ID, paymentID, ledger.PremiumPlatform)
+	if paid.Premium == "" && (!paid.Recovery.Lost || !mayBeCollected) {
 		return nil, err
 	}
 	parts := state.SplitKey([]byte(key))
@@ -143,11 +144,15 @@ func (r *run) repairPremium(ctx context.Context, t task) error {
 	if p == nil {
 		return err
 	}
+	isByHand, err := leader.FindInOwnState(r.Log, r.Ledger, wasResolved, t.id)
+	if err != nil {
+		return err
+	}
 	purpose, gap, wasLost := string(p.Purpose), ledger.CoreGap{Ref: p.PaymentID}, false
 	err = r.move(ctx, p.PaymentID, func(ctx context.Context) error {
 		// A rejection of the person would use up the reference.
 		isPaid, failed := p.register.PremiumPaid(ctx, p.who, purpose, p.Year)
-		if failed != nil || isPaid && !p.Registered { // A recovered payment may have come from another platform.
+		if failed != nil || isPaid && (isByHand || !p.Registered) { // Another reference is then no second payment.
 			return failed
 		}
 		wasLost = wasLost || !isPaid

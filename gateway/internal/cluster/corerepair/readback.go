@@ -4,6 +4,7 @@ package corerepair
 // log. It cannot find a shard that has lost its last seconds, because the other shards have newer writes.
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -38,9 +39,9 @@ type ReadBack struct {
 	waiting []unread           // in the order of their times
 	open    map[string]bool    // the holds in waiting that have no later write
 	due     []ledger.CoreWrite // the most urgent one last
-	// quietSince is when a write was last listed, or the newest ones were. losses is the adapter's count at that time.
-	quietSince time.Time
-	losses     uint64
+	losses  uint64             // the adapter's count at the last look
+	// wrote is when the last write was listed, and listed is when the newest ones were.
+	wrote, listed time.Time
 }
 
 type unread struct {
@@ -65,29 +66,30 @@ func (b *ReadBack) Run(ctx context.Context) error {
 }
 
 // listWrites adds the new writes. A new leader begins with those that the last one may not have read. A single database
-// needs only its newest ones read, because its adapter counts the losses that later writes would hide.
+// needs no more than its newest ones read, because its adapter counts the losses that later writes would hide.
 func (b *ReadBack) listWrites(v ledger.View) error {
 	mark, err := v.CoreMark()
 	if err != nil {
 		return err
 	}
 	counter, isSingle := b.Core.(adapters.LossCounter)
-	isFirst, hasLost := b.quietSince.IsZero(), isSingle && counter.CountLosses() != b.losses
-	if hasLost {
-		b.losses = counter.CountLosses()
-	}
-	isQuiet := time.Since(b.quietSince) >= newestEvery && mark.Writes == b.next && len(b.due) == 0
-	if isFirst || hasLost || isQuiet {
-		b.quietSince = time.Now()
+	needsAll, hasNew := !isSingle || b.outsideAccounts() != nil, mark.Writes != b.next
+	switch {
+	case b.listed.IsZero(), !hasNew && len(b.due) == 0 && time.Since(ledger.Latest(b.wrote, b.listed)) >= newestEvery:
 		err = b.listNewest(v, mark.Writes)
+	case isSingle && counter.CountLosses() != b.losses:
+		b.losses = counter.CountLosses()
+		err = cmp.Or(b.listNewest(v, b.next), b.listNewest(v, mark.Writes))
+	case needsAll && hasNew && time.Since(b.wrote) > readBackAfter: // New writes must not hide the end of a quiet time.
+		err = b.listNewest(v, b.next)
 	}
-	if err != nil || mark.Writes == b.next {
+	if err != nil || !hasNew {
 		return err
 	}
-	if !isSingle || b.outsideAccounts() != nil {
+	if needsAll {
 		err = b.listRecent(v, mark.Writes)
 	}
-	b.next, b.quietSince = mark.Writes, time.Now()
+	b.next, b.wrote = mark.Writes, time.Now()
 	return err
 }
 
@@ -102,15 +104,16 @@ func visitWrites(v ledger.View, first, end uint64, visit func(ledger.CoreWrite) 
 	return nil
 }
 
-// listNewest goes back to the last write that is more than a release or a void, because an earlier state can look like
-// their result. It also lists the writes whose calls may have overlapped with that one.
+// listNewest goes back to the last hold, capture or refund, because an earlier state can look like the result of any
+// other write. It also lists the writes whose calls may have overlapped with that one.
 func (b *ReadBack) listNewest(v ledger.View, end uint64) error {
 	var last time.Time
+	b.listed = time.Now()
 	return visitWrites(v, end-min(end, newestMax), end, func(w ledger.CoreWrite) bool {
 		if w.At.Before(last.Add(-b.CoreCall)) {
 			return false
 		}
-		if m := w.Mark; last.IsZero() && m.Voided == "" && (m.Ended == "" || m.Captured > 0) {
+		if m := w.Mark; last.IsZero() && (m.Placed != "" || m.Captured > 0) {
 			last = w.At
 		}
 		b.due = append(b.due, w)

@@ -5,14 +5,20 @@ package corerepair
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"time"
 
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
 )
+
+// alarmDelayMax is how long the daily comparison may need to find a forgotten hold.
+const alarmDelayMax = 48 * time.Hour
 
 // wallet is what the core system has of a wallet's backing holds.
 type wallet struct {
@@ -103,7 +109,8 @@ func (r *run) confirmWallet(w *wallet) {
 }
 
 // describeBacking dates the release of a backing hold by its alarm, if it has one. The log has no other time, and the
-// agency may have credited the money of a hold that was forgotten before the period.
+// agency may have credited the money of a hold that was forgotten before the period. An alarm that follows an accepted
+// loss belongs to that loss.
 func describeBacking(v ledger.View, h *ledger.HoldRecord) (*expected, error) {
 	alarm, err := v.Alarm(ledger.AlarmHoldForgotten, h.ID)
 	if err != nil {
@@ -112,5 +119,10 @@ func describeBacking(v ledger.View, h *ledger.HoldRecord) (*expected, error) {
 	if alarm != nil {
 		h.Ended = alarm.Raised
 	}
-	return describe(v, h)
+	loss, err := state.Value[ledger.CoreLoss](v.State, state.KeyMeta, ledger.MetaCoreLoss)
+	if alarm != nil && alarm.Raised.Sub(loss.Accepted) < alarmDelayMax && alarm.Raised.After(loss.Accepted) {
+		h.Ended = loss.Accepted
+	}
+	e, unread := describe(v, h)
+	return e, errors.Join(err, unread)
 }

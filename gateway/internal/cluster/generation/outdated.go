@@ -20,8 +20,7 @@ import (
 // expectation is what the state says about the core system.
 type expectation struct {
 	mark   ledger.CoreMark
-	placed string          // the newest hold
-	newest ledger.CoreMark // the newest write of any kind
+	placed string // the newest hold
 	blank  bool
 	loss   ledger.CoreLoss
 }
@@ -32,7 +31,7 @@ func readExpectation(v ledger.View) (*expectation, error) {
 	blank, failed := v.IsBlank()
 	loss, unread := state.Value[ledger.CoreLoss](v.State, state.KeyMeta, ledger.MetaCoreLoss)
 	e := &expectation{mark: mark, placed: mark.Placed, blank: blank, loss: loss}
-	if err = errors.Join(err, failed, unread, e.readNewest(v)); err != nil || e.placed != "" || mark.Reset {
+	if err = errors.Join(err, failed, unread); err != nil || e.placed != "" || mark.Reset {
 		return e, err
 	}
 	var newest *ledger.HoldRecord
@@ -43,17 +42,6 @@ func readExpectation(v ledger.View) (*expectation, error) {
 		return true
 	}})
 	return e, err
-}
-
-func (e *expectation) readNewest(v ledger.View) error {
-	if e.mark.Writes == 0 {
-		return nil
-	}
-	w, err := state.Value[ledger.CoreWrite](v.State, state.KeyLife, ledger.CoreWriteKey(e.mark.Writes-1))
-	if w.At.After(e.loss.LastDecision()) {
-		e.newest = w.Mark
-	}
-	return err
 }
 
 // passedMarks are what earlier checks have found. Calls to an outdated system replace the state's mark, so the next
@@ -107,7 +95,7 @@ func (k *Keeper) findLoss(ctx context.Context, e *expectation) (ledger.CoreMark,
 	}
 	placed, ended := e.listMarks()
 	// The first missing mark is stored. A capture comes early, because no delayed release can satisfy it.
-	marks := []ledger.CoreMark{e.loss.Lacks, passed.capture, ended, placed, e.newest, passed.ended, passed.placed}
+	marks := []ledger.CoreMark{e.loss.Lacks, passed.capture, ended, placed, passed.ended, passed.placed}
 	isMissing := make([]bool, len(marks))
 	var calls errgroup.Group
 	for i, mark := range marks {

@@ -94,14 +94,15 @@ func (f *facts) listUnseen(v ledger.View, excused time.Time) ([]ledger.CoreMark,
 	for _, said := range f.refunds.list {
 		h, err := v.Hold(said.HoldID)
 		r, unread := v.Return(ledger.ReturnKey(said.HoldID, said.RefundID))
-		isCredited := said.State == refund.Done.String() && said.Code == "" && said.At.After(excused)
+		debt, unknown := v.CoreLack(said.HoldID) // A refund that has canceled it has no credit.
+		isCredited := debt == nil && said.State == refund.Done.String() && said.Code == "" && said.At.After(excused)
 		if isCredited && h != nil && h.InCore && (r == nil || !r.State.Final()) {
 			credit := &ledger.ReturnRecord{Return: refund.Return{RefundID: said.RefundID, Amount: said.Amount}}
 			var mark ledger.CoreMark
 			mark, err = v.MarkRefund(h, credit, excused)
 			marks = append(marks, mark)
 		}
-		failed = errors.Join(failed, err, unread)
+		failed = errors.Join(failed, err, unread, unknown)
 	}
 	return marks, failed
 }

@@ -165,6 +165,20 @@ func offsetLack(x *journal.Tx, holdID string, offset money.Amount) bool {
 	return true
 }
 
+// isOffsetAgain is for a recovered credit, which can be only a part of its refund if the hold has a debt. It reports
+// whether the refund will be carried out again with its whole amount. If no source has that, it raises an alarm.
+func isOffsetAgain(x *journal.Tx, h *ledger.HoldRecord, r *ledger.ReturnRecord) bool {
+	item := findLack(x, h.ID)
+	if item == nil || item.End != "" || item.Amount <= item.Refunded || x.ReplaysBefore(ledger.FormatResults) {
+		return false
+	}
+	if r == nil && h.Origin == string(x.Self) {
+		x.RaiseMoneyAlarm(ledger.AlarmRecoveryIncomplete, h.ID, "", item.Amount-item.Refunded)
+		return false
+	}
+	return true
+}
+
 // SettleLack records that the money of an item was paid in another way, or written off. No later repair repeats it.
 func SettleLack(x *journal.Tx, item *ledger.Irregular, c *ledger.SettleIrregular) state.Outcome {
 	if x.CoreLoss.IsRepairing() {

@@ -59,6 +59,9 @@ func RebuildReturn(x *journal.Tx, source federation.Region, f *ledger.RefundFact
 		!said.Final() || r != nil && r.State.Final() {
 		return false
 	}
+	if source == x.Self && isOffsetAgain(x, h, r) {
+		return false
+	}
 	at := LostTime(x, f.At)
 	if r == nil {
 		if said == refund.Done && (f.Amount <= 0 || f.Amount > h.Captured.Less(h.Refunded)) {

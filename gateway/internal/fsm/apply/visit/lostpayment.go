@@ -186,6 +186,10 @@ func raiseDoubts(x *journal.Tx, p *ledger.PaymentRecord, released money.Amount) 
 	if p.Recovery.Lost && p.State == payment.Held && x.Config.Book == nil && collected {
 		x.RaiseMoneyAlarm(ledger.AlarmPremiumOwed, p.ID, "", p.Held)
 	}
+	wasRegistered := p.Premium != "" || collected && p.Purpose.Premium() && !p.Recovery.Untagged
+	if wasRegistered && p.State == payment.Captured && x.Config.Book == nil {
+		payer.MarkWrite(x, ledger.CoreMark{Premium: p.ID}) // The core system may have lost the registration too.
+	}
 	if twin, _ := x.Get(ledger.TagKey(p.ID)); p.Recovery.Lost && string(twin) != p.ID && usedBy(x, p) > 0 {
 		if other := x.Payments.Get(string(twin)); other != nil && usedBy(x, other) > 0 {
 			x.RaiseMoneyAlarm(ledger.AlarmPaidTwice, p.ID, "", min(usedBy(x, p), usedBy(x, other)))
