@@ -69,7 +69,7 @@ func BenchmarkRepair(b *testing.B) {
 	}
 }
 
-func newDatabaseFolder(b *testing.B) string {
+func newDatabaseFolder(b testing.TB) string {
 	b.Helper()
 	folder := must(os.MkdirTemp("", "pg")) //nolint:usetesting // A socket needs a short name.
 	b.Cleanup(func() { _ = os.RemoveAll(folder) })
