@@ -30,6 +30,7 @@ type guide struct {
 // example is a code block, with the block of the type "text" that follows it.
 type example struct {
 	code       string
+	chapter    int      // counts the page's headings of the second level before it
 	shown      []string // the lines of the output
 	start, end int      // of the output in the page, or 0 if it shows none
 	isUsed     bool
@@ -47,7 +48,7 @@ func readGuide(t *testing.T, name string) *guide {
 			continue
 		}
 		e := &example{code: g.text[at[4]:at[5]], start: max(at[6], 0), end: max(at[7], 0)}
-		e.shown = splitLines(g.text[e.start:e.end])
+		e.shown, e.chapter = splitLines(g.text[e.start:e.end]), strings.Count(g.text[:at[0]], "\n## ")
 		g.examples = append(g.examples, e)
 	}
 	t.Cleanup(g.finish)
@@ -69,6 +70,13 @@ func (g *guide) finish() {
 	}
 	if *rewrite {
 		must(g.t, os.WriteFile(g.path, []byte(g.text), 0o600))
+	}
+}
+
+// leaveToOtherTest counts the examples of some chapters as used. This test may repeat them.
+func (g *guide) leaveToOtherTest(chapters ...int) {
+	for _, e := range g.examples {
+		e.isUsed = e.isUsed || slices.Contains(chapters, e.chapter)
 	}
 }
 

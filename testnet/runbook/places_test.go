@@ -27,7 +27,7 @@ const oneProcessor = "GOMAXPROCS=1"
 // longestFirst lists the tests that must not run alone at the end. The others follow them. The tests with devices need
 // the most CPU time each second, so they start apart.
 var longestFirst = []string{
-	"TestThreeYears", "TestGuidesInEnglish", "TestGuidesInChinese", "TestMistakesOnAFollower",
+	"TestThreeYears", "TestGuidesInEnglish", "TestGuidesInChinese", "TestLossOfASite", "TestMistakesOnAFollower",
 	"TestNodeProcedures", "TestRunbooks", "TestOfficeProcedures", "TestDeviceProcedures",
 	"TestPostgresProcedures", "TestStoreProcedures", "TestKeyProcedures", "TestDeviceProceduresWithOptions",
 	"TestManualProceduresOfAnOldRegion", "TestProceduresOfAnAgedRegion", "TestRestoreWithoutOnlyPairs",

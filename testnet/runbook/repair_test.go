@@ -16,12 +16,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"gongji/adapters/mysql/mysqltest"
 	"gongji/adapters/postgres/pgtest"
 	"gongji/gateway/client"
-	"gongji/testnet/topology"
 )
 
 // loss is one way in which a core system goes back in time.
@@ -153,7 +151,6 @@ func (f *federation) repairCore(l loss) {
 	before := l.readBalance()
 	confirmed := f.pay(sh, f.bill(sh, bj.child, "400.00", "manual"), "held")
 	canceled := f.pay(sh, f.bill(sh, bj.child, "40.00", "manual"), "held")
-	since := time.Now().Add(-time.Minute).In(topology.Beijing()).Format(time.DateTime) // A standby can be further behind.
 	l.backUp()
 	f.act(confirmed, "confirm?wait=5", `"amount":"300.00"`)
 	f.act(canceled, "cancel", "")
@@ -163,7 +160,7 @@ func (f *federation) repairCore(l loss) {
 
 	f.awaitCoreFailure("gateway core repair")
 	f.do(operator, "gateway payment show "+confirmed.PaymentID+" --reason test --lang en", `wrong\s+by\s+280.00`)
-	out, _ := f.try("", f.as(operator, bj.nodes[1], fill(f.t, page.command("core repair"), "2027-01-04 19:25:00", since)))
+	out, _ := f.try("", f.as(operator, bj.nodes[1], page.command("core repair")))
 	act, digest := find(f.t, `acts approve (\S+)`, out), find(f.t, `--digest (\w+)`, out)
 	f.do(secondOperator, find(f.t, `gateway acts show \S+`, out)+" --lang en",
 		`Releases to repeat: count 1, sum ¥40.00`, `by payment: count 1, sum ¥20.00`, `not a\s+test\s+copy`)

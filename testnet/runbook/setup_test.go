@@ -167,6 +167,10 @@ func (c *country) connectPostgres(r *province) {
 	server, err := pgtest.Start(c.t.Context(), c.newSocketFolder())
 	must(c.t, err)
 	c.t.Cleanup(func() { must(c.t, server.Stop()) })
+	c.fillPostgres(r, server)
+}
+
+func (c *country) fillPostgres(r *province, server *pgtest.Server) {
 	r.core.Postgres = server.Connection(pgtest.User, "postgres")
 	blocks := readSection(c.t, "core-sql.md", "Connect PostgreSQL").blocks(4)
 	must(c.t, pgtest.Exec(c.t.Context(), r.core.Postgres, blocks[0]+blocks[1]+r.insertFamily()))

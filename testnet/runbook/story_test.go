@@ -37,7 +37,6 @@ type story struct {
 	database       map[*province]*database
 	center         *machine  // of the provincial center's vendor
 	paidOn         time.Time // the day of all payments, in Beijing
-	lostSince      string    // when Beijing's database was backed up
 	commands       int       // of gateway, that all people have typed
 }
 

@@ -4,12 +4,6 @@ package runbook_test
 
 // This file follows docs/guides/hospital.md.
 
-import (
-	"time"
-
-	"gongji/testnet/topology"
-)
-
 func (s *story) followHospital() {
 	s.backUpDatabase()
 	s.open("hospital")
@@ -37,7 +31,6 @@ func (s *story) followHospital() {
 
 // backUpDatabase takes the backup to which Beijing's database returns in the fifth guide.
 func (s *story) backUpDatabase() {
-	s.lostSince = time.Now().In(topology.Beijing()).Format(time.DateTime)
 	folder := s.database[s.bj].folder + "/backup"
 	s.run("", "pg_basebackup -D "+folder+" --checkpoint=fast --no-sync -d '"+s.bj.core.Postgres+"'")
 }
