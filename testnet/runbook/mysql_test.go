@@ -68,7 +68,7 @@ func (f *federation) readBalance(person int) int64 {
 	must(f.t, err)
 	defer func() { _ = db.Close() }()
 	var fen int64
-	query := fmt.Sprint("SELECT FLOOR(balc * 100) FROM insured WHERE psn_no = ", person)
+	query := fmt.Sprintf("SELECT FLOOR(balc * 100) FROM insured WHERE psn_no = '%d'", person)
 	must(f.t, db.QueryRowContext(f.t.Context(), query).Scan(&fen))
 	return fen
 }
