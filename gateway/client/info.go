@@ -5,7 +5,7 @@ import "context"
 // Info says whether a region is recovering after a restore, and what it may have lost.
 type Info struct {
 	Region     string `json:"region"`
-	Recovering bool   `json:"recovering"` // writes are rejected with region_recovering
+	Recovering bool   `json:"recovering"` // writes can be rejected with region_recovering
 	Incomplete bool   `json:"incomplete"` // more payments and refunds of the lost interval may still be recovered
 	// LostFrom and LostUntil bound the changes that the last restore may have lost (FormatTime). Both are empty if the
 	// region has never been restored, and LostUntil is empty until its recovery begins.

@@ -255,3 +255,43 @@ func TestPremiumAfterTheLossOfASite(t *testing.T) {
 		}
 	})
 }
+
+// TestEarlyRetryAfterTheLossOfASite: both backups lack a paid bill of a patient from Shanghai. Its retry
+// must not be declined, and platforms learn that they should wait for the repair.
+func TestEarlyRetryAfterTheLossOfASite(t *testing.T) {
+	t.Parallel()
+	withUsedCore(t, 1, func(w *world, _ *realCore) {
+		visitor := regiontest.NewResident(string(shanghai), "Visitor", 92)
+		w.must(w.Regions[shanghai].OpenAccounts(w.t.Context(), visitor))
+		_, err := w.home.MakeGrant(w.t.Context(), w.payers[0], visitor)
+		w.must(err)
+		database, _ := w.backUp()
+		w.pay(0, 1_00)
+		own, key := w.home.Group.Backup(), w.key()
+		send := func() (client.Payment, error) {
+			p, _, failed := w.home.Service.CreatePayment(w.t.Context(), key, w.home.PaymentRequest(visitor, key.ID, "70.00"))
+			return p, failed
+		}
+		p, err := send()
+		w.must(err)
+		w.confirm(p.PaymentID, 70_00)
+		w.core.Restore(database)
+		w.restoreGateway(own)
+		w.beginRecovery()
+		w.finishRecovery()
+		for _, step := range []func(){func() { w.approve(time.Time{}) }, w.awaitRepair} {
+			info, _ := w.home.Service.Info(w.t.Context())
+			if p, err = send(); err == nil || !info.Recovering {
+				w.t.Fatalf("the retry gets %+v, and the region says %+v", p, info)
+			}
+			step()
+		}
+		p, err = send()
+		w.must(err)
+		w.confirm(p.PaymentID, 70_00)
+		if info, _ := w.home.Service.Info(w.t.Context()); info.Recovering {
+			w.t.Errorf("%+v", info)
+		}
+		w.wantBalance(opening - 71_00)
+	})
+}

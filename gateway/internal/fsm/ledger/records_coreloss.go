@@ -36,7 +36,8 @@ type CoreLoss struct { //nolint:recvcheck // InForce returns it by value, and on
 	Changed  time.Time
 	Accepted time.Time    // the last use of new_core
 	Repairs  []CoreRepair // oldest first
-	// IsRecovering means that a recovery has continued in spite of Lacks, because a repair can follow it.
+	// IsRecovering means that a recovery has continued in spite of Lacks, because a repair can follow it. It lasts
+	// until that repair has ended.
 	IsRecovering bool `record:"rare"`
 }
 

@@ -216,8 +216,8 @@ func listRecoveryTasks(r *admin.Recovery, needsRepair bool) []admin.RecoveryTask
 	}
 	if needsRepair {
 		add("repair", say("The core system has lost data too. Two operators repair it as soon as the recovery is finished. "+
-			"Until then, this region's accounts pay nothing, and their refunds wait.",
-			"核心系统也丢失了数据。恢复处理结束后，请两名操作员立即修复。在此之前，本统筹区的账户无法支付，其退费也会等待。"),
+			"Until then, this region's accounts pay nothing. Afterward, have the platforms retry all payments and refunds.",
+			"核心系统也丢失了数据。恢复处理结束后，请两名操作员立即修复。在此之前，本统筹区的账户无法支付。修复之后，请各平台重试所有支付和退费。"),
 			"gateway core repair --reason TEXT")
 	}
 	return tasks

@@ -26,8 +26,9 @@ func (s *Service) Commitment(_ context.Context) (client.Commitment, error) {
 // Info says whether the region is recovering after a restore, and what it may have lost.
 func (s *Service) Info(ctx context.Context) (client.Info, error) {
 	h, err := read(ctx, s, ledger.View.History)
+	awaitsRepair := s.Ledger.InForce().CoreLoss.IsRecovering // Resent top-ups and bills would fail until then.
 	out := client.Info{
-		Region: string(s.Self), Recovering: h.InRecovery(), Incomplete: isIncomplete(h) && !h.Practice,
+		Region: string(s.Self), Recovering: h.InRecovery() || awaitsRepair, Incomplete: isIncomplete(h) && !h.Practice,
 		LostFrom: client.FormatTime(h.EarliestLoss(s.Ledger.InForce().Format)),
 	}
 	if h.Stage != ledger.StageRestored {

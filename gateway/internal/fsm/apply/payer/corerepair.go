@@ -42,7 +42,7 @@ func RepairCore(x *journal.Tx, now time.Time, c *ledger.RepairCore) state.Outcom
 	}
 	changeCoreMark(x, func(m *ledger.CoreMark) { *m = ledger.CoreMark{Reset: true} })
 	ChangeCoreLoss(x, func(loss *ledger.CoreLoss) {
-		loss.Lacks, loss.IsRecovering = ledger.CoreMark{}, false
+		loss.Lacks = ledger.CoreMark{}
 		kept := loss.Repairs[max(0, len(loss.Repairs)+1-ledger.RepairsMax):]
 		loss.Repairs = slices.Concat(kept, []ledger.CoreRepair{{Since: c.Since, Began: now}})
 	})
@@ -69,7 +69,10 @@ func ReportRepair(x *journal.Tx, _ time.Time, c *ledger.ReportRepair) state.Outc
 	if c.Done {
 		c.Newest.Reset = true
 		changeCoreMark(x, func(m *ledger.CoreMark) { *m = c.Newest })
-		ChangeCoreLoss(x, func(loss *ledger.CoreLoss) { endRepair(x, loss) })
+		ChangeCoreLoss(x, func(loss *ledger.CoreLoss) {
+			endRepair(x, loss)
+			loss.IsRecovering = false
+		})
 	}
 	return state.Outcome{}
 }

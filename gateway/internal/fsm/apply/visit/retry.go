@@ -109,10 +109,13 @@ func keepTag(x *journal.Tx, paymentID string) {
 	}
 }
 
-// mayBePaid reports whether a peer that has not been compared may already have paid a request.
+// mayBePaid reports whether a peer that has not been compared may already have paid a request. So may one of this
+// region's accounts that were lost with the gateway, and they would decline it until their repair.
 func mayBePaid(x *journal.Tx, paymentID string, offers []ledger.Offer) bool {
-	return x.View().IsSuspect(&x.History, paymentID) ||
-		slices.ContainsFunc(offers, func(o ledger.Offer) bool { return x.History.IsUnsettled(federation.Region(o.Region)) })
+	return x.View().IsSuspect(&x.History, paymentID) || slices.ContainsFunc(offers, func(o ledger.Offer) bool {
+		home := federation.Region(o.Region)
+		return x.History.IsUnsettled(home) || home == x.Self && x.CoreLoss.IsRecovering
+	})
 }
 
 // adoptPayment gives a recovered payment the request that has been retried.
