@@ -102,9 +102,15 @@ func (r *Repairer) comparePeriod(
 		return nil, errTooMany
 	}
 	job.SetProgress(0, int64(len(p.holds)+len(p.wallets)+len(p.premiums)+len(p.returns)))
+	older := &comparison{Repairer: r, found: ledger.RepairCore{Since: since}} // This period's repair would not repeat it.
 	for _, step := range []step{
-		{p.holds, c.countHold}, {p.wallets, c.countWallet}, {p.premiums, c.countPremium}, {p.returns, c.countReturn},
-		{p.olderWallets, c.checkOlderWallet}, {p.olderPremiums, c.checkOlderPremium},
+		{p.holds, c.countHold},
+		{p.wallets, c.countWallet},
+		{p.premiums, c.countPremium},
+		{p.returns, c.countReturn},
+		{p.olderWallets, older.countWallet},
+		{p.olderPremiums, older.countPremium},
+		{p.olderReturns, older.countReturn},
 	} {
 		for page := range slices.Chunk(step.tasks, pageMax) {
 			if err = cmp.Or(r.workOnPage(ctx, page, step.work), job.Yield(ctx, len(page))); err != nil {
@@ -114,6 +120,7 @@ func (r *Repairer) comparePeriod(
 			}
 		}
 	}
+	c.differsEarly = c.differsEarly || older.differsEarly
 	return c, nil
 }
 
@@ -183,19 +190,6 @@ func (c *comparison) countWallet(ctx context.Context, t task) error {
 func (c *comparison) countPremium(ctx context.Context, t task) error {
 	gap, err := c.findPremiumGap(ctx, t.id)
 	c.add(&c.found.Premiums, t, gap.Amount())
-	return err
-}
-
-// checkOlderWallet counts nothing, because the repair of this period would not repeat it.
-func (c *comparison) checkOlderWallet(ctx context.Context, t task) error {
-	w, err := c.examineWallet(ctx, t, c.readStatus)
-	c.add(new(ledger.LostSum), t, max(w.lost, w.outdated))
-	return err
-}
-
-func (c *comparison) checkOlderPremium(ctx context.Context, t task) error {
-	gap, err := c.findPremiumGap(ctx, t.id)
-	c.add(new(ledger.LostSum), t, gap.Amount())
 	return err
 }
 

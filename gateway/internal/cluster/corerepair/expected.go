@@ -164,9 +164,11 @@ func (e *expected) compare(found adapters.Hold) ledger.CoreGap {
 		gap.Capture = e.Captured.Less(captured)
 		gap.Refunds = e.credited.Less(refunded)
 		gap.Other = captured.Less(e.Captured) + refunded.Less(e.credited+e.pending)
-		if isOpen && e.Captured == 0 {
+		switch {
+		case e.wasResolved:
+		case isOpen && e.Captured == 0:
 			gap.Release = held
-		} else if e.isSuspenseLost(found) {
+		case e.isSuspenseLost(found):
 			gap.Other += e.suspended
 		}
 	}

@@ -26,7 +26,7 @@ func (r *Repairer) IsMissing(ctx context.Context, m ledger.CoreMark) (bool, erro
 	switch {
 	case err != nil:
 		return false, err
-	case m.Placed != "":
+	case m.Placed != "": // The conformance check lets a core system forget the amount of a released hold.
 		return h.Held == 0 && h.State != adapters.HoldReleased, nil
 	case h.State == adapters.HoldOpen || h.Captured < m.Captured.Fen() || h.Refunded < m.Refunded.Fen():
 		return true, nil

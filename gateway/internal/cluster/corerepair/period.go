@@ -46,8 +46,8 @@ type period struct {
 	premiums []task
 	returns  []task          // the suspense items of released money that were returned in the period
 	returned map[string]bool // the holds and wallets whose suspense items were returned in the period
-	// The newest wallets and premiums from before the period only show whether it begins too late.
-	olderWallets, olderPremiums []task
+	// The newest wallets, premiums and returns from before the period only show whether it begins too late.
+	olderWallets, olderPremiums, olderReturns []task
 }
 
 // keepNewest adds a task to a sorted list of at most olderMax.
@@ -101,11 +101,19 @@ func (r *Repairer) scanKeys(
 
 func (p *period) addReturn(v ledger.View, key string) error {
 	back, err := v.SuspenseReturn(strings.TrimPrefix(key, ledger.PartReturned))
-	if back != nil && !back.EndedAt().Before(p.since) {
+	if back == nil {
+		return err
+	}
+	t := task{id: back.Item, at: back.EndedAt()}
+	if !t.at.Before(p.since) {
 		p.returned[(&ledger.Irregular{ID: back.Item}).HoldID()] = true
-		if back.Done && strings.HasSuffix(back.Item, ledger.ReleaseSuffix) {
-			p.returns = append(p.returns, task{id: back.Item, at: back.EndedAt()})
-		}
+	}
+	switch {
+	case !back.Done || !strings.HasSuffix(back.Item, ledger.ReleaseSuffix):
+	case !t.at.Before(p.since):
+		p.returns = append(p.returns, t)
+	case !t.at.Before(p.loss.LastExcuse()):
+		p.olderReturns = keepNewest(p.olderReturns, t)
 	}
 	return err
 }

@@ -75,7 +75,7 @@ func (b *ReadBack) listWrites(v ledger.View) error {
 	counter, isSingle := b.Core.(adapters.LossCounter)
 	needsAll, hasNew := !isSingle || b.outsideAccounts() != nil, mark.Writes != b.next
 	switch {
-	case b.listed.IsZero(), !hasNew && len(b.due) == 0 && time.Since(ledger.Latest(b.wrote, b.listed)) >= newestEvery:
+	case b.listed.IsZero(), !hasNew && time.Since(ledger.Latest(b.wrote, b.listed)) >= newestEvery:
 		err = b.listNewest(v, mark.Writes)
 	case isSingle && counter.CountLosses() != b.losses:
 		b.losses = counter.CountLosses()
@@ -104,19 +104,23 @@ func visitWrites(v ledger.View, first, end uint64, visit func(ledger.CoreWrite) 
 	return nil
 }
 
-// listNewest goes back to the last hold, capture or refund, because an earlier state can look like the result of any
-// other write. It also lists the writes whose calls may have overlapped with that one.
+// listNewest goes back to the last open hold, capture or refund, because an earlier state can look like the result of
+// any other write. It also lists the writes whose calls may have overlapped with that one.
 func (b *ReadBack) listNewest(v ledger.View, end uint64) error {
 	var last time.Time
+	ended := map[string]bool{}
 	b.listed = time.Now()
 	return visitWrites(v, end-min(end, newestMax), end, func(w ledger.CoreWrite) bool {
 		if w.At.Before(last.Add(-b.CoreCall)) {
 			return false
 		}
-		if m := w.Mark; last.IsZero() && (m.Placed != "" || m.Captured > 0) {
+		if m := w.Mark; last.IsZero() && (m.Placed != "" && !ended[m.Placed] || m.Captured > 0) {
 			last = w.At
 		}
-		b.due = append(b.due, w)
+		ended[w.Mark.Ended] = true
+		if !slices.Contains(b.due, w) {
+			b.due = append(b.due, w)
+		}
 		return true
 	})
 }

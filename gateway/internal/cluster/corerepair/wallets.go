@@ -5,7 +5,6 @@ package corerepair
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -14,11 +13,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/state"
 )
-
-// alarmDelayMax is how long the daily comparison may need to find a forgotten hold.
-const alarmDelayMax = 48 * time.Hour
 
 // wallet is what the core system has of a wallet's backing holds.
 type wallet struct {
@@ -55,10 +50,24 @@ func (r *Repairer) examineWallet(
 			w.outdated += money.Amount(found.Held)
 		}
 		w.differs = w.differs || isListed
-		ended := hold.Hold{ID: ref, GrantID: t.id, State: hold.Released, Ended: r.Now(), Checked: isListed}
+		ended := hold.Hold{ID: ref, GrantID: t.id, State: hold.Released, Ended: r.dateRelease(c, number), Checked: isListed}
 		w.ended = append(w.ended, backingHold{&ledger.HoldRecord{Hold: ended, Account: t.account}, found})
 	}
 	return w, err
+}
+
+// dateRelease returns the latest time at which a backing hold can have ended. The log knows only whether that was
+// before the last accepted loss, after which the agency may have credited its money by hand.
+func (r *Repairer) dateRelease(c *ledger.Cover, number int) time.Time {
+	accepted, holds := r.Ledger.InForce().CoreLoss.Accepted, c.AtAcceptance
+	if c.Changed <= accepted.Unix() {
+		holds = slices.Concat(c.Holds, []ledger.CoverHold{{Number: c.Number + 1}})
+	}
+	wasListed := slices.ContainsFunc(holds, func(h ledger.CoverHold) bool { return h.Number == number })
+	if len(holds) > 0 && number < holds[len(holds)-1].Number && !wasListed {
+		return accepted
+	}
+	return r.Now()
 }
 
 // findNextNumber leaves out the references that a recovery has skipped. Only the first few of those can belong to
@@ -109,20 +118,14 @@ func (r *run) confirmWallet(w *wallet) {
 }
 
 // describeBacking dates the release of a backing hold by its alarm, if it has one. The log has no other time, and the
-// agency may have credited the money of a hold that was forgotten before the period. An alarm that follows an accepted
-// loss belongs to that loss.
+// agency may have credited the money of a hold that was forgotten before the period.
 func describeBacking(v ledger.View, h *ledger.HoldRecord) (*expected, error) {
 	alarm, err := v.Alarm(ledger.AlarmHoldForgotten, h.ID)
 	if err != nil {
 		return nil, err
 	}
-	if alarm != nil {
+	if alarm != nil && alarm.Raised.Before(h.Ended) {
 		h.Ended = alarm.Raised
 	}
-	loss, err := state.Value[ledger.CoreLoss](v.State, state.KeyMeta, ledger.MetaCoreLoss)
-	if alarm != nil && alarm.Raised.Sub(loss.Accepted) < alarmDelayMax && alarm.Raised.After(loss.Accepted) {
-		h.Ended = loss.Accepted
-	}
-	e, unread := describe(v, h)
-	return e, errors.Join(err, unread)
+	return describe(v, h)
 }

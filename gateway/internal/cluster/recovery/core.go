@@ -276,6 +276,7 @@ func (c *coreReading) addOpenHolds(v ledger.View, page []adapters.OpenHold) erro
 // selectRefs adds the holds that are open in the backup, and the backing holds of wallets with a pending call. It drops
 // what is not the gateway's or has ended in the backup.
 func (c *coreReading) selectRefs(v ledger.View) error {
+	lostFrom := c.Ledger.InForce().History.LostFrom
 	failed := v.VisitOpen(ledger.OpenVisitors{Holds: func(h *ledger.HoldRecord) bool {
 		c.note(h.ID)
 		return true
@@ -297,7 +298,9 @@ func (c *coreReading) selectRefs(v ledger.View) error {
 			continue
 		}
 		h, err := v.Hold(ref)
-		if _, isHold := payment.OfHold(ref); !isHold || !ledger.RegionOfID(ref).Valid() || h != nil && h.State.Final() {
+		// An interrupted attempt may have rebuilt a hold without its note.
+		hasEnded := h != nil && h.State.Final() && (h.WasCheckedHere() || h.Ended.Before(lostFrom))
+		if _, isHold := payment.OfHold(ref); !isHold || !ledger.RegionOfID(ref).Valid() || hasEnded {
 			delete(c.refs, ref)
 		}
 		failed = errors.Join(failed, err)

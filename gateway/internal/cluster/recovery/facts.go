@@ -81,20 +81,25 @@ func (f *facts) makePages() []*ledger.Rebuild {
 	}
 	var holds []*ledger.Rebuild
 	for _, h := range f.holds.list {
-		if n := len(holds); n == 0 || len(holds[n-1].Holds)+len(holds[n-1].Refunds) >= pageMax {
+		if n := len(holds); n == 0 || len(holds[n-1].Holds)+len(holds[n-1].Refunds)+len(holds[n-1].Legs) >= pageMax {
 			holds = append(holds, new(ledger.Rebuild))
 		}
 		page := holds[len(holds)-1]
 		if page.Holds = append(page.Holds, *h); ledger.RegionOfID(h.ID) != f.self {
 			page.Refunds = append(page.Refunds, refundsOf[h.ID][:min(len(refundsOf[h.ID]), pageMax)]...)
 		}
+		if leg := f.legs.byID[h.ID]; leg != nil { // Without its payment, a retry would pay again.
+			page.Legs = append(page.Legs, *leg)
+		}
 	}
+	hasHold := func(leg *ledger.LegFacts) bool { return f.holds.byID[leg.ID] != nil }
+	otherLegs := ordered[ledger.LegFacts]{list: slices.DeleteFunc(slices.Clone(f.legs.list), hasHold)}
 	refunds := func(c *ledger.Rebuild) *[]ledger.RefundFacts { return &c.Refunds }
 	return slices.Concat(
 		cutPages(&f.covers, func(c *ledger.Rebuild) *[]ledger.CoverFacts { return &c.Covers }),
 		cutPages(&earlier, refunds),
 		holds,
-		cutPages(&f.legs, func(c *ledger.Rebuild) *[]ledger.LegFacts { return &c.Legs }),
+		cutPages(&otherLegs, func(c *ledger.Rebuild) *[]ledger.LegFacts { return &c.Legs }),
 		cutPages(&f.years, func(c *ledger.Rebuild) *[]ledger.PremiumYearFacts { return &c.Years }),
 		cutPages(&f.refunds, refunds),
 		cutPages(&f.grants, func(c *ledger.Rebuild) *[]string { return &c.Grants }),

@@ -38,7 +38,7 @@ func (c *coreReading) readShortfalls(ctx context.Context) error {
 		h, err = leader.ReadOwnState(c.Log, c.Ledger, func(v ledger.View) (*ledger.HoldRecord, error) {
 			return v.Hold(leg.ID)
 		})
-		if err == nil && (h == nil || h.Take == 0 && h.PendingCall() != hold.CallRelease) {
+		if err == nil && (h == nil || h.State.Final() || h.Take == 0 && h.PendingCall() != hold.CallRelease) {
 			f := c.found.hold(leg.ID)
 			calls.Go(func() error {
 				c.probeCapture(ctx, f, leg)

@@ -41,6 +41,9 @@ type Cover struct {
 	Changed int64 `record:"rare"`
 	// Skipped has the Number after which each recovery has skipped CoverNumberSkip references, from FormatResults on.
 	Skipped []CoverHold `record:"rare"`
+	// AtAcceptance has the Holds at the last use of new_core, and then the next Number. It is set at the next change, from
+	// FormatResults on.
+	AtAcceptance []CoverHold `record:"rare"`
 }
 
 // CoverHold is one hold of a Cover.

@@ -169,6 +169,9 @@ func ApplyCoverResult(x *journal.Tx, _ time.Time, r *ledger.CoverResult) state.O
 	if asked.Number != r.Number {
 		return state.Outcome{}
 	}
+	if !x.ReplaysBefore(ledger.FormatResults) && c.Changed <= x.CoreLoss.Accepted.Unix() {
+		c.AtAcceptance = slices.Concat(c.Holds, []ledger.CoverHold{{Number: c.Number + 1}})
+	}
 	c.Holds, c.Asked, c.Floor = c.Holds[:len(c.Holds)-1], 0, 0
 	if !x.ReplaysBefore(ledger.FormatBills) {
 		c.Changed = x.Now.Unix()
