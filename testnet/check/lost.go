@@ -47,7 +47,7 @@ func (p *checkRun) isSameGrant(legGrant string, hold legItem) bool {
 // isBookLost reports whether the payer's account itself may lack what a response says about a leg. A core system does
 // not know of a suspense item.
 func (p *checkRun) isBookLost(l toldLeg, at time.Time) bool {
-	return (p.f.Cores[l.Region] == nil || l.Uncredited) && p.hasLost(l.Region, at)
+	return (p.f.Cores[l.Region] == nil || p.f.LostCores[l.Region] || l.Uncredited) && p.hasLost(l.Region, at)
 }
 
 // addUnattributedHold adds a hold that has no grant. An outside core system still knows its account. The embedded
@@ -86,7 +86,8 @@ func (b *regionBooks) checkRebuilt() {
 func (b *regionBooks) isCheckLost(h *client.AuditHold) bool {
 	byOldNode := len(b.clearing.lost) > 0 && h.CheckedAt.After(b.clearing.lost[0].LostUntil) &&
 		h.CheckedAt.Before(b.f.OldNodesUntil)
-	return b.f.Cores[b.region] == nil && (byOldNode || isLost(b.clearing.lost, h.CheckedAt))
+	isBookLost := b.f.Cores[b.region] == nil || b.f.LostCores[b.region]
+	return isBookLost && (byOldNode || isLost(b.clearing.lost, h.CheckedAt))
 }
 
 // isLostPaymentTrue reports whether a payment still has everything that a survivor knew.
