@@ -85,7 +85,7 @@ func listActions() []action {
 		{"coreOutage", 0, 1, (*swarm).disconnectCore},
 		{"failingAccount", 0, 1, (*swarm).breakAccount},
 		{keyOutageAction, 0, 2, (*swarm).loseKeys},
-	}, listFaultActions(), listUnpinnedActions())
+	}, listFaultActions(), listUnpinnedActions(), listLossActions())
 }
 
 // listUnpinnedActions lists the actions that no pinned seed has.
@@ -99,6 +99,18 @@ func listUnpinnedActions() []action {
 		{"withholdOpenings", 0, 2, (*swarm).withholdOpenings},
 	}
 }
+
+// listLossActions lists the losses of a core system. The seeds of keepsCoreData lack them.
+func listLossActions() []action {
+	return []action{
+		{"loseDatabase", 0, 2, (*swarm).backUpDatabase},
+		{"loseShard", 0, 2, (*swarm).loseShard},
+		{"loseSite", 0, 1, (*swarm).loseSite},
+	}
+}
+
+// keepsCoreData reports whether planted bugs or fixedSeeds rely on a seed's plan without the losses of a core system.
+func keepsCoreData(seed uint64) bool { return isPinnedSeed(seed) || seed <= 200 || seed == 26174162 }
 
 // isPinnedSeed reports whether a seed's plan must not get another step. Planted bugs and fixedSeeds rely on what
 // happens in these seeds, and an added step would move the second halves of the others.

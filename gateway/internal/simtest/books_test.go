@@ -120,6 +120,7 @@ func (b *bookChecker) readRegion(r *region) *regionAudit {
 		if p, err := b.readNode(m); err == nil {
 			if r.core != nil {
 				p.addCore(r)
+				b.checkLackAlarms(r, p)
 			}
 			return p
 		}

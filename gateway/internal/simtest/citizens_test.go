@@ -4,6 +4,7 @@ package simtest_test
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -71,13 +72,17 @@ type personTable struct {
 	rejectedCaptures sync.Map               // by hold
 	rejectedRefunds  sync.Map               // by reference
 	rejectsRefundsOf atomic.Pointer[string] // a hold, or nil
+
+	isLenient atomic.Bool // It accepts former identities, and no row is missing or failing.
 }
 
 // translate returns a person whom the core system rejects if the table does not have the number or the name.
 func (t *personTable) translate(p adapters.Person) adapters.Person {
 	for _, c := range t.rows {
 		now, account := c.identity(), corePerson(c.Person)
+		wasNumber := func(e admin.LifeEvent) bool { return e.IDNumber == p.Number }
 		switch {
+		case t.isLenient.Load() && (p.Number == now.IDNumber || slices.ContainsFunc(c.changes, wasNumber)):
 		case p.Number != now.IDNumber && p.Number != account.Number:
 			continue
 		case p.Number != now.IDNumber || c.isMissing.Load():
@@ -100,11 +105,18 @@ func (t *personTable) translateCall(ref string, p adapters.Person) adapters.Pers
 func (t *personTable) isFailing(hold string) bool {
 	owner, _ := t.calls.Load(hold)
 	for _, c := range t.rows {
-		if c.isFailing.Load() && owner == corePerson(c.Person) {
+		if c.isFailing.Load() && owner == corePerson(c.Person) && !t.isLenient.Load() {
 			return true
 		}
 	}
 	return false
+}
+
+// isUnknown reports whether the table rejects the identity that the gateway has for an account's owner.
+func (t *personTable) isUnknown(owner adapters.Person) bool {
+	return slices.ContainsFunc(t.rows, func(c *citizen) bool {
+		return corePerson(c.Person) == owner && (c.isMissing.Load() || c.isChanging)
+	})
 }
 
 func (c *coreLink) table() *personTable { return &c.run.m.region.table }

@@ -17,6 +17,7 @@
 // -without to find the actions that it needs. TestFixedSeeds runs fixedSeeds, and fails if an action had no effect in
 // any of them. TestDrills runs each short drill alone with its first seed. An integration test adds the next seeds,
 // and the long drills. "make sim" runs new seeds. The seeds of isPinnedSeed keep their plans, and so lack some actions.
+// Those of keepsCoreData lack the losses of a core system.
 //
 // # Promises
 //
@@ -34,6 +35,8 @@
 //   - A quote gets what the summary offers, unless the region is paused or has lost its core system.
 //   - After a restore, lost_from is not later than the true time of the backup.
 //   - "gateway status" fails if a healthy payer cannot pay, or if money has been stuck for three days.
+//   - A region stops for a loss, or has the alarm core_lacks, only if its core system has lost data. Drills check that
+//     too, except for the months and the center.
 //
 // On the day after the last step, nothing may be under way, no daily check may wait for operators, and each webhook
 // must have its notices. Each settled or reversed request must have a final result, unless "gateway status" fails.
@@ -166,6 +169,8 @@
 //   - keys: Each node has its own key ring. Crashes and partitions interrupt two rotations and a renewal. Each must
 //     finish without an operator, and no key is used before all members and the backup have it. In a run without
 //     steps, a leader is then lost together with the key that it has just generated.
+//   - repair: During payments, the core system loses its last seconds. With odd seeds, only one shard does. The leader
+//     crashes during the repair. See "Losses of a core system".
 //   - recovery: See the next section.
 //
 // # Lost regions
@@ -182,6 +187,27 @@
 // testnet/check verifies all invariants. The drill also checks grants, notices, quotas, refunds of recovered payments,
 // new payments, and that every day is closed and cleared. If the peer withholds messages, the run checks only that
 // every missing capture is listed as a difference.
+//
+// # Losses of a core system
+//
+// Three actions let a core system lose data. No outage announces the loss, and payments and short faults continue.
+//
+//   - loseDatabase restores the whole system from a copy that is some steps old, and so maybe months.
+//   - loseShard lets about half of the accounts lose up to 30 seconds.
+//   - loseSite restores a gateway and its core system together. Either backup can be the older one. Operators finish
+//     the recovery, repair the core system, and then enter the life events that had to wait for it.
+//
+// The core system's own tables show what it has lost. If that leaves an account or a premium wrong, the status must
+// fail within a minute. The minute begins when no other fault hinders the region. The agency enters its lost statuses,
+// opening balances and credits again. Some payers spend their restored money at a pharmacy. Operators then order one
+// repair without a time, after which every account must be right or have the alarm core_lacks.
+//
+// If there are alarms, platforms may send refunds. The agency then removes all obstacles, and a second repair must
+// leave no alarm. The run continues with all other promises and invariants. It ends early only if an alarm remains in a
+// region whose gateway was restored, because the payer may be unknown.
+//
+// The simulated core system is reached like an HTTP one, so the loss counter of the SQL adapters is not simulated. It
+// loses no names and no notes. The date does not change between a loss and its repair, unless midnight is near.
 //
 // # Planted bugs
 //

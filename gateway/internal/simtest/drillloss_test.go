@@ -111,6 +111,9 @@ func (d *drill) planLoss() error {
 
 // lostCluster is a region that is lost: its backup, its old machines, and what it knew at the end.
 type lostCluster struct {
+	coreLoss  *coreLoss       // nil unless the core system is lost too
+	postponed []operatorEntry // until that system is repaired
+
 	region    *region
 	old       []*machine
 	backup    *vfs.MemFS

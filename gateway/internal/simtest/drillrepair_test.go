@@ -2,14 +2,7 @@ package simtest_test
 
 // This file has a core system lose its last seconds during payments, and an operator repair it (R-46).
 
-import (
-	"errors"
-	"net/http"
-	"time"
-
-	"gongji/adapters/adaptertest"
-	"gongji/gateway/client/admin"
-)
+import "time"
 
 func (d *drill) playCoreLoss() error {
 	if err := d.playRound(d.loseAndRepair, kindLane); err != nil {
@@ -21,37 +14,35 @@ func (d *drill) playCoreLoss() error {
 	return d.checkRest()
 }
 
+// loseAndRepair loses one shard with odd seeds, and the whole database with even ones. The leader crashes during the
+// repair.
 func (d *drill) loseAndRepair() error {
 	r, dice := d.subject, d.newRandom()
-	time.Sleep(time.Duration(dice.Int64N(int64(roundLength / 2))))
-	backup, since := r.core.Backup(), time.Now().Add(-time.Minute) // The nodes' clocks differ.
-	time.Sleep(time.Duration(dice.Int64N(int64(roundLength / 2))))
-	d.events.addEvent("FAULT", "", "the core system of %s is restored", r.code)
-	r.core.SetFaults(adaptertest.Faults{Down: true})
-	time.Sleep(roundLength / 2)
-	r.core.RunPending()
-	r.core.Restore(backup)
-	r.core.SetFaults(normalCore())
-	err := d.repeatStep("the repair begins", func() error {
-		return r.askAnyAdmin(http.MethodPost, "/core/repair", `{"since":"`+since.Format(time.RFC3339)+`"}`, nil)
-	})
+	pause := func() { time.Sleep(time.Duration(dice.Int64N(int64(roundLength / 2)))) }
+	pause()
+	l := d.backUpCore(r)
+	if d.seed%2 == 1 {
+		l.chooseShard(dice)
+	}
+	time.Sleep(roundLength / 4)
+	pause()
+	l.restore()
+	_, err := l.awaitStop(l.at)
 	if err != nil {
 		return err
 	}
-	time.Sleep(time.Duration(dice.Int64N(int64(roundLength / 2))))
+	if err = l.beginRepair(); err != nil {
+		return err
+	}
+	pause()
 	crashed := (&fault{region: r}).leaderMachine()
 	d.cutPower(crashed)
 	if err = crashed.start(); err != nil {
 		return err
 	}
-	return d.repeatStep("the repair has ended", func() error {
-		var status admin.Status
-		if failed := r.askAnyAdmin(http.MethodGet, "/status?core=ask", "", &status); failed != nil {
-			return failed
-		}
-		if status.Core.State != admin.CoreAnswers {
-			return errors.New(status.Core.Cause)
-		}
-		return nil
-	})
+	lacking, err := l.checkRepair()
+	if err != nil || len(lacking) == 0 {
+		return err
+	}
+	return l.clearAlarms()
 }

@@ -154,8 +154,8 @@ func (m *machine) start() error {
 	if m.w.plan.defaultTuning {
 		deps.Tuning, deps.Settle, deps.Cache = raftlog.Tuning{}, exchange.Timing{}, nil
 	}
-	if m.w.plan.hasDrill("upgrade") {
-		deps.WatchCommand = m.checkFormat
+	if m.w.plan.hasDrill("upgrade") || m.region.core != nil {
+		deps.WatchCommand = m.checkCommand
 	}
 	if m.region.core != nil {
 		link := &coreLink{Core: m.region.core, run: l}

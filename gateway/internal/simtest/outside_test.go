@@ -32,7 +32,7 @@ type outsideCheck struct {
 func newOutsideCheck(dir string, source check.Source, now func() time.Time, events *eventLog) (*outsideCheck, error) {
 	o := &outsideCheck{events: events, cores: map[string]*adaptertest.SimCore{}, federation: check.Federation{
 		Source: source, TempDir: dir, Now: now, Journal: filepath.Join(dir, "responses.jsonl"),
-		Cores: map[string]func(context.Context) (*check.CoreBook, error){},
+		Cores: map[string]func(context.Context) (*check.CoreBook, error){}, LostCores: map[string]bool{},
 	}}
 	var err error
 	o.journal, err = check.OpenJournal(o.federation.Journal)
@@ -53,7 +53,7 @@ func readCoreBook(core *adaptertest.SimCore) (*check.CoreBook, error) {
 	var err error
 	for _, a := range core.Accounts() {
 		name := a.Person.Name + a.Person.Number[14:] // a new identity number keeps the name
-		movements, opening := core.Movements(a.Person.Number), int64(0)
+		movements, opening := hidePurchases(core.Movements(a.Person.Number)), int64(0)
 		if len(movements) > 0 && movements[0].Ref == adapters.RefOpening {
 			opening, movements = movements[0].Amount, movements[1:]
 		}

@@ -75,7 +75,8 @@ func drawPlan(seed uint64) plan {
 		if !hasFaults && kindWeights()[faultKind(a.name)] > 0 || slices.Contains(splitList(*withoutFlag), a.name) {
 			continue
 		}
-		if isPinnedSeed(seed) && hasAction(listUnpinnedActions(), a.name) {
+		if isPinnedSeed(seed) && hasAction(listUnpinnedActions(), a.name) ||
+			keepsCoreData(seed) && hasAction(listLossActions(), a.name) {
 			continue
 		}
 		rng := newNamedStream(seed, a.name)

@@ -123,7 +123,7 @@ func runPlan(t *testing.T, p plan, seen *coverage) {
 	if err == nil && len(p.steps) > 0 && !w.shouldStop() && !w.stopped.Load() {
 		err = s.playSteps()
 	}
-	if err != nil && !errors.Is(err, errReported) {
+	if err != nil && !errors.Is(err, errReported) && !errors.Is(err, errAccountsStayWrong) {
 		w.events.reportFailure("%v", err)
 	}
 	seen.addRun(s.effects)

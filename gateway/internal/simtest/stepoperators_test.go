@@ -138,10 +138,17 @@ func (s *swarm) setPaused(r *region, isPaused bool) error {
 // backUpAndLose takes a backup of somebody's home. Some steps later, the region is lost and restored from it.
 func (s *swarm) backUpAndLose() error {
 	c := &lostCluster{region: s.citizens[s.dice.IntN(1+s.dice.IntN(len(s.citizens)))].home}
-	r := c.region
-	if s.backedUp != nil || s.plan.drill.name != "" && !s.plan.hasDrill("recovery") { // the fourth member never responds
+	if !s.mayBackUp() {
 		return errNoEffect
 	}
+	return s.backUpRegion(c)
+}
+
+// mayBackUp excludes the drills whose fourth member would never respond to a recovery.
+func (s *swarm) mayBackUp() bool { return s.backedUp == nil && s.plan.hasDrill("", "recovery") }
+
+func (s *swarm) backUpRegion(c *lostCluster) error {
+	r := c.region
 	s.awaitFaults()
 	if err := s.eventually(func() error {
 		if err := r.machines[0].askAdmin(http.MethodGet, "/readyz", "", nil); err != nil {
@@ -178,6 +185,10 @@ func (s *swarm) loseAndRecover(c *lostCluster) error {
 	if r.core != nil {
 		time.Sleep(coreLateMax) // The manual requires that the old nodes' calls have ended.
 	}
+	if c.coreLoss != nil {
+		c.coreLoss.restore()
+		s.outside.federation.LostCores[r.code] = true
+	}
 	r.backupEnd, r.restoredAt, s.awaitsRetries = c.backupEnd, time.Now(), true
 	closed := s.forgetLostResults(r)
 	if err := s.start(); err != nil {
@@ -186,7 +197,10 @@ func (s *swarm) loseAndRecover(c *lostCluster) error {
 	if s.readStatus(r) == "" {
 		return fmt.Errorf("R-27 %s waits for its recovery, but its status is ok", r.code)
 	}
-	if err := s.recoverRegion(r); err != nil {
+	if err := s.recoverRegion(c); err != nil {
+		return err
+	}
+	if err := s.repairSite(c); err != nil {
 		return err
 	}
 	if err := s.eventually(func() error { return cmp.Or(s.checkLostFrom(r), s.checkRestoredWallets()) }); err != nil {
@@ -210,7 +224,8 @@ func (s *swarm) loseAndRecover(c *lostCluster) error {
 }
 
 // recoverRegion follows docs/operations/recovery.md.
-func (s *swarm) recoverRegion(r *region) error {
+func (s *swarm) recoverRegion(c *lostCluster) error {
+	r := c.region
 	const idleEntriesMax = 300 // far more than heartbeats and old parcels cause
 	log := r.machines[0].currentRun().node.Log()
 	before := log.Status().LastIndex
@@ -224,7 +239,7 @@ func (s *swarm) recoverRegion(r *region) error {
 	}
 	for _, e := range s.entries {
 		if err == nil && e.at == r {
-			err = s.eventually(e.send)
+			err = s.eventually(func() error { return c.enterOrPostpone(e) })
 		}
 	}
 	if err != nil {

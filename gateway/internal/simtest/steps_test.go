@@ -33,6 +33,7 @@ type swarm struct {
 	checkDue  bool
 	// awaitsRetries is set from a restore until platforms resend what it has lost. The checks wait for that.
 	awaitsRetries bool
+	hasCoreBackup bool // a core system is about to be restored from it
 
 	bindings   []*binding
 	batch      []*binding   // of terminateMany; no other action uses them
@@ -162,8 +163,8 @@ func withOne[T any](s *swarm, items []T, fits func(T) bool, play func(T) error) 
 }
 
 // eventually tries something until it succeeds, because the product needs time to catch up after a fault.
-func (s *swarm) eventually(try func() error) error {
-	for began := time.Now(); !s.shouldStop(); time.Sleep(time.Second + time.Since(began)/2) {
+func (w *world) eventually(try func() error) error {
+	for began := time.Now(); !w.shouldStop(); time.Sleep(time.Second + time.Since(began)/2) {
 		if err := try(); err == nil || time.Since(began) > restWaitMax/3 {
 			return err
 		}

@@ -86,6 +86,8 @@ type region struct {
 	trigger    atomic.Pointer[crashTrigger]
 	core       *adaptertest.SimCore // nil where the region has a Book
 	plainCore  bool                 // its core system has neither a list of open holds nor a fence
+	// hasLostData is set when its core system has been restored from a backup.
+	hasLostData atomic.Bool
 	// coreLateMax replaces the constant if it is set.
 	coreLateMax time.Duration
 	liar        atomic.Pointer[liar] // changes the parcels that it publishes
