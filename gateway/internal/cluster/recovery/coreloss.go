@@ -151,8 +151,11 @@ func isConfirmed(c *ledger.Cover, number int) bool {
 }
 
 // dropOutdatedWallets leaves those wallets to the repair. What the core system has of them is older than the backup, so
-// it shows no payment of the lost interval.
+// it shows no payment of the lost interval. A wallet with a newer backing hold is kept, because a repair in that
+// interval has already replaced the missing ones.
 func (c *coreReading) dropOutdatedWallets() {
 	covers := &c.found.covers
-	covers.list = slices.DeleteFunc(covers.list, func(f *ledger.CoverFacts) bool { return c.outdated[f.GrantID] })
+	covers.list = slices.DeleteFunc(covers.list, func(f *ledger.CoverFacts) bool {
+		return c.outdated[f.GrantID] && len(c.placed[f.GrantID]) == 0
+	})
 }
