@@ -121,6 +121,7 @@ func (b *regionBooks) checkWalletSum(g *client.AuditGrant, holds []*client.Audit
 	if g.Status == client.GrantRevoked || g.Status == client.GrantEnded {
 		least, most = b.sumLateRefunds(g, holds)
 		least -= recovered // a wallet that has ended does not record what was paid from lost top-ups
+		least -= b.sumSuspendedLater(holds)
 		if g.Returned == nil {
 			least, most = -recovered, missing
 		}
@@ -150,6 +151,18 @@ func (b *regionBooks) sumLateRefunds(g *client.AuditGrant, holds []*client.Audit
 		}
 	}
 	return least, most
+}
+
+// sumSuspendedLater returns the refunds that may have filled the wallet before they became suspense items. A repair
+// opens such an item if it cannot repeat a lost refund, because the account has been closed since.
+func (b *regionBooks) sumSuspendedLater(holds []*client.AuditHold) int64 {
+	var sum int64
+	for _, h := range holds {
+		if b.f.RepairedCores[b.region] {
+			sum += h.Suspense() + h.ReturnedSuspense()
+		}
+	}
+	return sum
 }
 
 func (b *regionBooks) isAfterLoss(at time.Time) bool {
