@@ -9,12 +9,12 @@ import (
 	"testing"
 )
 
-// fixedSeeds together have every action and every setting. Seed 289 restores a quiet core system to a month ago. In the
-// last three, the replacement of a lost wallet is rejected, a bill is settled after possible_duplicate, and a person
-// dies while a recovery waits for a peer.
+// fixedSeeds together have every action and every setting. Seed 289 restores a quiet core system to a month ago. Seed
+// 1043 restores a gateway to before a repair. In the last three, the replacement of a lost wallet is rejected, a bill
+// is settled after possible_duplicate, and a person dies while a recovery waits for a peer.
 var fixedSeeds = []uint64{
 	1, 2, 5, 7, 8, 9, 11, 12, 13, 14, 15, 19, 29, 101, 104, 105, 113, 115, 118, 126, 203, 217, 247, 289,
-	322940976, 627541329, 627541045,
+	1043, 322940976, 627541329, 627541045,
 }
 
 // TestFixedSeeds runs fixedSeeds, and fails if an action had no effect in any of them.

@@ -67,6 +67,9 @@ func (s *swarm) loseDuringPayments(l *coreLoss, delay time.Duration) error {
 	if <-lost; err != nil {
 		return err
 	}
+	if s.backedUp == l.region {
+		s.losesRepair = true
+	}
 	from := l.at
 	if s.oneIn(2) { // Newer writes can hide the loss.
 		err = s.moveMoney()
@@ -163,7 +166,6 @@ func (s *swarm) repairSite(c *lostCluster) error {
 	if c.coreLoss == nil {
 		return nil
 	}
-	s.hasCoreBackup = false
 	err := allowNoEffect(s.repairCore(c.coreLoss, time.Now()))
 	for _, e := range c.postponed {
 		if err == nil {

@@ -159,7 +159,7 @@ func (s *swarm) backUpRegion(c *lostCluster) error {
 		return err
 	}
 	s.tell("backup of %s", r.code)
-	s.backedUp, s.entries = r, nil
+	s.backedUp, s.entries, s.losesRepair = r, nil, false
 	s.later("loseRegion", func() error { return s.loseAndRecover(c) })
 	return s.stir(s.createGrant, s.createTopUp, s.createPayment, s.createPayment, s.createRefund)
 }
@@ -187,7 +187,9 @@ func (s *swarm) loseAndRecover(c *lostCluster) error {
 	}
 	if c.coreLoss != nil {
 		c.coreLoss.restore()
-		s.outside.federation.LostCores[r.code] = true
+		s.outside.federation.LostCores[r.code], s.hasCoreBackup = true, false
+	} else if s.losesRepair { // The backup expects backing holds that the repair has replaced, so another one follows.
+		c.coreLoss = &coreLoss{world: s.world, region: r}
 	}
 	r.backupEnd, r.restoredAt, s.awaitsRetries = c.backupEnd, time.Now(), true
 	closed := s.forgetLostResults(r)

@@ -34,6 +34,7 @@ type swarm struct {
 	// awaitsRetries is set from a restore until platforms resend what it has lost. The checks wait for that.
 	awaitsRetries bool
 	hasCoreBackup bool // a core system is about to be restored from it
+	losesRepair   bool // the region in backedUp has repaired its core system since its backup
 
 	bindings   []*binding
 	batch      []*binding   // of terminateMany; no other action uses them
