@@ -273,8 +273,12 @@ func (b *regionBooks) checkAccountLimits(a *account) {
 	}
 }
 
-// checkFloor checks each placed hold. A wallet's payment moves money that the wallet already holds.
+// checkFloor checks each placed hold. A wallet's payment moves money that the wallet already holds. A repair
+// repeats holds without the minimum balance, and until then a lost release can keep a wallet's money held twice.
 func (b *regionBooks) checkFloor(a *account) {
+	if b.f.RepairedCores[b.region] {
+		return
+	}
 	for i, m := range a.movements {
 		if m.Kind != kindHold || m.Held <= m.Balance-b.findFloor(m.At, m.At) {
 			continue

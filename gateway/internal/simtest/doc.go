@@ -207,7 +207,8 @@
 // region whose gateway was restored, because the payer may be unknown.
 //
 // The simulated core system is reached like an HTTP one, so the loss counter of the SQL adapters is not simulated. It
-// loses no names and no notes. The date does not change between a loss and its repair, unless midnight is near.
+// loses no names and no notes. The date does not change between a loss and its repair, unless midnight is near. The
+// minimum balance is not checked at the end of a run in a region that was repaired.
 //
 // # Planted bugs
 //
