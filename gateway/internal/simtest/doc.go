@@ -195,7 +195,7 @@
 //   - loseDatabase restores the whole system from a copy that is some steps old, and so maybe months.
 //   - loseShard lets about half of the accounts lose up to 30 seconds.
 //   - loseSite restores a gateway and its core system together. Either backup can be the older one. Operators finish
-//     the recovery, repair the core system, and then enter the life events that had to wait for it.
+//     the recovery, and then repair the core system.
 //
 // The core system's own tables show what it has lost. If that leaves an account or a premium wrong, the status must
 // fail within a minute. The minute begins when no other fault hinders the region. The agency enters its lost statuses,

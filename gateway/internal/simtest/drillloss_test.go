@@ -111,8 +111,7 @@ func (d *drill) planLoss() error {
 
 // lostCluster is a region that is lost: its backup, its old machines, and what it knew at the end.
 type lostCluster struct {
-	coreLoss  *coreLoss       // nil unless the core system is lost too
-	postponed []operatorEntry // until that system is repaired
+	coreLoss *coreLoss // nil unless the core system is lost too
 
 	region    *region
 	old       []*machine

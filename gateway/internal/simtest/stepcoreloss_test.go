@@ -4,7 +4,6 @@ package simtest_test
 
 import (
 	"cmp"
-	"strings"
 	"time"
 
 	"gongji/adapters"
@@ -166,21 +165,5 @@ func (s *swarm) repairSite(c *lostCluster) error {
 	if c.coreLoss == nil {
 		return nil
 	}
-	err := allowNoEffect(s.repairCore(c.coreLoss, time.Now()))
-	for _, e := range c.postponed {
-		if err == nil {
-			err = s.eventually(e.send)
-		}
-	}
-	return err
-}
-
-// enterOrPostpone leaves a life event until after the repair, if the region does not use its outdated core system.
-func (c *lostCluster) enterOrPostpone(e operatorEntry) error {
-	err := e.send()
-	if err != nil && c.coreLoss != nil && strings.Contains(err.Error(), "core_unavailable") {
-		c.postponed = append(c.postponed, e)
-		return nil
-	}
-	return err
+	return allowNoEffect(s.repairCore(c.coreLoss, time.Now()))
 }

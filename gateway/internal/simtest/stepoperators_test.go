@@ -241,7 +241,7 @@ func (s *swarm) recoverRegion(c *lostCluster) error {
 	}
 	for _, e := range s.entries {
 		if err == nil && e.at == r {
-			err = s.eventually(func() error { return c.enterOrPostpone(e) })
+			err = s.eventually(e.send)
 		}
 	}
 	if err != nil {
