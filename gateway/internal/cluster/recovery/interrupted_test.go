@@ -44,6 +44,7 @@ func withInterruption(t *testing.T, act func(w *restoretest.LostRegion)) {
 	t.Helper()
 	for _, isInterrupted := range []bool{false, true} {
 		t.Run(fmt.Sprint("interrupted ", isInterrupted), func(t *testing.T) {
+			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				w := &restoretest.LostRegion{Son: regiontest.NewResident(string(beijing), "王小刚", 5)}
 				w.Sim = adaptertest.NewCoreWith(adaptertest.SimOptions{Clock: time.Now, Claims: restoretest.CoreClaims()})

@@ -109,8 +109,9 @@ func TestLostDecisionsApplyToARepeatedImport(t *testing.T) {
 		w.must(err)
 		end, revocation := w.newKey(), w.newKey()
 		decide := func() {
-			_, _, ended := w.home.Service.EndMandates(ctx, end, w.findCurrentID(results[0].GrantID), list.Mandates[0].MandateID)
-			_, _, revoked := w.home.Service.RevokeGrant(ctx, revocation, w.findCurrentID(results[1].GrantID))
+			first, second := w.findCurrentID(results[0].GrantID), w.findCurrentID(results[1].GrantID)
+			_, _, ended := w.home.Service.EndMandates(w.t.Context(), end, first, list.Mandates[0].MandateID)
+			_, _, revoked := w.home.Service.RevokeGrant(w.t.Context(), revocation, second)
 			w.must(errors.Join(ended, revoked))
 			w.wait(time.Second)
 		}

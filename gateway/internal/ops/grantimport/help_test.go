@@ -43,7 +43,7 @@ type world struct {
 	core  *adaptertest.SimCore // of Beijing; nil with the embedded account store
 	fresh int
 
-	rejectsBacking atomic.Bool // makes the core system reject backing holds
+	rejectsBacking *atomic.Bool // makes the core system reject backing holds
 
 	approved map[string][]admin.GrantChange // by the ID of a correction
 
@@ -96,7 +96,8 @@ func newWorldAt(t *testing.T, format int, hasCore bool, rules func(federation.Re
 		w.core = adaptertest.NewCoreWith(adaptertest.SimOptions{Seed: 1, Clock: time.Now, Claims: adapters.Capabilities{
 			NativeHolds: true, RemembersRefusals: true, ReleaseIsFinal: true, Premiums: true,
 		}})
-		c.Cores = map[federation.Region]adapters.Core{beijing: backingGate{w.core, &w.rejectsBacking}}
+		w.rejectsBacking = new(atomic.Bool)
+		c.Cores = map[federation.Region]adapters.Core{beijing: backingGate{w.core, w.rejectsBacking}}
 	}
 	var err error
 	w.Federation, err = regiontest.New(c)
