@@ -165,16 +165,9 @@ func TestRepairKeepsTheAcceptedLossOfAWallet(t *testing.T) {
 		backup, _ := w.backUp()
 		w.pay(1, 300_00)
 		w.core.Restore(backup)
-		var mark ledger.CoreMark
-		w.must(w.home.ReadState(func(v ledger.View) error {
-			var err error
-			mark, err = v.CoreMark()
-			return err
-		}))
-		_, err := w.home.Put(w.t.Context(), &ledger.MarkCore{Forget: &mark})
-		w.must(err)
+		w.acceptLoss()
 		passTime(time.Hour)
-		_, err = w.leaderOf(beijing).Exchange.Reconciler().CompareCore(w.t.Context(), date.Of(time.Now()), nil)
+		_, err := w.leaderOf(beijing).Exchange.Reconciler().CompareCore(w.t.Context(), date.Of(time.Now()), nil)
 		if w.must(err); w.alarms(ledger.AlarmHoldForgotten)[old] != 1000_00 {
 			w.t.Fatalf("the alarms are %v", w.listAlarms())
 		}

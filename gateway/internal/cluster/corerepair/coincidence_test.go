@@ -283,15 +283,8 @@ func TestOldBackingHoldIsNotReleased(t *testing.T) {
 		backup, _ := w.backUp()
 		w.pay(1, 300_00)
 		w.core.Restore(backup)
-		var mark ledger.CoreMark
-		w.must(w.home.ReadState(func(v ledger.View) error {
-			var err error
-			mark, err = v.CoreMark()
-			return err
-		}))
-		_, err := w.home.Put(w.t.Context(), &ledger.MarkCore{Forget: &mark})
-		w.must(err)
-		_, err = w.leaderOf(beijing).Exchange.Reconciler().CompareCore(w.t.Context(), date.Of(time.Now()), nil)
+		w.acceptLoss()
+		_, err := w.leaderOf(beijing).Exchange.Reconciler().CompareCore(w.t.Context(), date.Of(time.Now()), nil)
 		w.must(err)
 		w.core.Credit(regiontest.CorePersonOf(w.payers[1]), "by-hand", 1000_00)
 		w.SkipDays(3)
@@ -313,17 +306,10 @@ func TestPeriodBeforeTheUpgradeWarns(t *testing.T) {
 		backup, early := w.backUp()
 		w.pay(0, 100_00)
 		w.core.Restore(backup)
-		var mark ledger.CoreMark
-		w.must(w.home.ReadState(func(v ledger.View) error {
-			var err error
-			mark, err = v.CoreMark()
-			return err
-		}))
-		_, err := w.home.Put(w.t.Context(), &ledger.MarkCore{Forget: &mark})
-		w.must(err)
+		w.acceptLoss()
 		w.core.Spend(regiontest.CorePersonOf(w.payers[0]), "by-hand", 100_00)
 		passTime(time.Minute)
-		_, err = w.home.Put(w.t.Context(), &ledger.Upgrade{Format: ledger.FormatBills})
+		_, err := w.home.Put(w.t.Context(), &ledger.Upgrade{Format: ledger.FormatBills})
 		w.must(err)
 		passTime(time.Minute)
 		if c := w.repair(early); w.loss().LastExcuse().Before(c.Since) {

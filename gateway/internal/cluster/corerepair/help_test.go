@@ -246,6 +246,19 @@ func (w *world) repair(since time.Time) *ledger.RepairCore {
 	return c
 }
 
+// acceptLoss does what a leader does with new_core.
+func (w *world) acceptLoss() {
+	w.t.Helper()
+	var mark ledger.CoreMark
+	w.must(w.home.ReadState(func(v ledger.View) error {
+		var err error
+		mark, err = v.CoreMark()
+		return err
+	}))
+	_, err := w.home.Put(w.t.Context(), &ledger.MarkCore{Forget: &mark})
+	w.must(err)
+}
+
 // backUp returns a backup, and the time that an operator would give for it.
 func (w *world) backUp() (adaptertest.SimBackup, time.Time) {
 	passTime(time.Millisecond)

@@ -74,16 +74,9 @@ func (w *world) acceptLostBackingRelease() string {
 	backup, _ := w.backUp()
 	w.pay(1, 300_00)
 	w.core.Restore(backup)
-	var mark ledger.CoreMark
-	w.must(w.home.ReadState(func(v ledger.View) error {
-		var err error
-		mark, err = v.CoreMark()
-		return err
-	}))
-	_, err := w.home.Put(w.t.Context(), &ledger.MarkCore{Forget: &mark})
-	w.must(err)
+	w.acceptLoss()
 	passTime(time.Hour)
-	_, err = w.leaderOf(beijing).Exchange.Reconciler().CompareCore(w.t.Context(), date.Of(time.Now()), nil)
+	_, err := w.leaderOf(beijing).Exchange.Reconciler().CompareCore(w.t.Context(), date.Of(time.Now()), nil)
 	w.must(err)
 	w.core.Credit(regiontest.CorePersonOf(w.payers[1]), "by-hand", 1000_00)
 	return ledger.FormatReserveRef(w.grants[1], 1)

@@ -48,11 +48,7 @@ func TestRepairKeepsAnAcceptedLoss(t *testing.T) {
 		backup, _ := w.backUp()
 		w.pay(0, 100_00)
 		w.core.Restore(backup)
-		w.must(w.home.ReadState(func(v ledger.View) error {
-			mark, err := v.CoreMark()
-			go func() { _, _ = w.home.Put(w.t.Context(), &ledger.MarkCore{Forget: &mark}) }()
-			return err
-		}))
+		w.acceptLoss()
 		w.core.Spend(regiontest.CorePersonOf(w.payers[0]), "by-hand", 100_00)
 		passTime(time.Minute)
 		backup, _ = w.backUp()
