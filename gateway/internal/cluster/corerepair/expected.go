@@ -32,7 +32,10 @@ type expected struct {
 	lack      *ledger.Irregular // what an earlier repair could not repeat, or nil
 
 	isPayerCertain bool
-	wasResolved    bool // An operator has resolved the alarm of its release, so it may have been credited by hand.
+	// resolved is when an operator has resolved an alarm about its release, which may then have been credited by hand.
+	// isCorrected means that this is certain enough to need no further alarm.
+	resolved    time.Time
+	isCorrected bool
 }
 
 // credit is a refund that has reached the account, directly or as the return of a suspense item.
@@ -60,19 +63,28 @@ func describe(v ledger.View, h *ledger.HoldRecord) (*expected, error) {
 	var unread error
 	e.lack, unread = v.CoreLack(h.ID)
 	if err = errors.Join(err, unread); err == nil && h.State.Final() && h.Captured == 0 {
-		e.wasResolved, err = wasResolved(v, h.ID)
+		err = e.addResolution(v)
 	}
 	return e, errors.Join(err, e.addSuspended(v))
 }
 
-// wasResolved reports whether an operator has resolved an alarm about a lost write.
-func wasResolved(v ledger.View, id string) (bool, error) {
-	for _, what := range []string{ledger.AlarmCoreLacks, ledger.AlarmHoldForgotten} {
-		if a, err := v.Alarm(what, id); err != nil || a != nil && !a.IsOpen() && a.By != ledger.ByGateway {
-			return err == nil, err
-		}
+// findResolution returns when an operator has resolved an alarm, or zero.
+func findResolution(v ledger.View, what, id string) (time.Time, error) {
+	a, err := v.Alarm(what, id)
+	if a == nil || a.By == ledger.ByGateway {
+		return time.Time{}, err
 	}
-	return false, nil
+	return a.Resolved, nil
+}
+
+// addResolution does not rely on hold_forgotten alone, because an operator may resolve that in expectation of a repair.
+func (e *expected) addResolution(v ledger.View) error {
+	lacks, err := findResolution(v, ledger.AlarmCoreLacks, e.ID)
+	forgotten, unread := findResolution(v, ledger.AlarmHoldForgotten, e.ID)
+	loss, failed := state.Value[ledger.CoreLoss](v.State, state.KeyMeta, ledger.MetaCoreLoss)
+	e.resolved = ledger.Latest(lacks, forgotten)
+	e.isCorrected = !lacks.IsZero() || !forgotten.IsZero() && !e.Ended.After(loss.Accepted)
+	return errors.Join(err, unread, failed)
 }
 
 func (e *expected) addRefund(v ledger.View, r *ledger.ReturnRecord) error {
@@ -165,7 +177,7 @@ func (e *expected) compare(found adapters.Hold) ledger.CoreGap {
 		gap.Refunds = e.credited.Less(refunded)
 		gap.Other = captured.Less(e.Captured) + refunded.Less(e.credited+e.pending)
 		switch {
-		case e.wasResolved:
+		case e.isCorrected:
 		case isOpen && e.Captured == 0:
 			gap.Release = held
 		case e.isSuspenseLost(found):
@@ -198,8 +210,9 @@ func (e *expected) mayBeOlder(found adapters.Hold, since time.Time) bool {
 // money from an account that a recovery has only inferred.
 func (e *expected) canRepeat(found adapters.Hold, since time.Time) bool {
 	isGuess := found.Held == 0 && e.needed() > 0 && !e.isPayerCertain
-	return !e.isSettled() && !e.wasResolved && !isGuess && !e.isSuspenseLost(found) &&
-		!e.isOlder(found, since) && e.compare(found).Other == 0
+	isReturnedSince := found.State == adapters.HoldReleased && e.returned != nil && e.returned.EndedAt().After(e.resolved)
+	return !e.isSettled() && (e.resolved.IsZero() || isReturnedSince) && !isGuess &&
+		!e.isSuspenseLost(found) && !e.isOlder(found, since) && e.compare(found).Other == 0
 }
 
 // examine compares a hold while payments continue. It returns nil if the hold agrees, or if a call is in progress.

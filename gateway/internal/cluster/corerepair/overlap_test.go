@@ -169,3 +169,25 @@ func TestResolvedReleaseHidesNoLostReturn(t *testing.T) {
 		}
 	})
 }
+
+// TestResolvedAlarmHidesNoHeldMoney: an operator resolves hold_forgotten, and leaves the release to the repair.
+// The gateway cannot know that, so it raises another alarm.
+func TestResolvedAlarmHidesNoHeldMoney(t *testing.T) {
+	t.Parallel()
+	withUsedCore(t, 1, func(w *world, _ *realCore) {
+		id := w.hold(0, 100_00)
+		hold := regiontest.HoldOf(id)
+		backup, _ := w.backUp()
+		w.cancel(id)
+		w.core.Restore(backup)
+		_, err := w.home.Exchange.Reconciler().CompareCore(w.t.Context(), date.Of(time.Now()), nil)
+		w.must(err)
+		_, err = w.home.Put(w.t.Context(), &ledger.ResolveAlarm{
+			What: ledger.AlarmHoldForgotten, ID: hold, Reason: "we will repair", By: "alice",
+		})
+		w.must(err)
+		if w.repair(time.Time{}); w.wantAccounts() != 1 {
+			w.t.Errorf("the alarms are %v", w.listAlarms())
+		}
+	})
+}

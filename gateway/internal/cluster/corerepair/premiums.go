@@ -7,6 +7,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/date"
@@ -144,7 +145,9 @@ func (r *run) repairPremium(ctx context.Context, t task) error {
 	if p == nil {
 		return err
 	}
-	isByHand, err := leader.FindInOwnState(r.Log, r.Ledger, wasResolved, t.id)
+	resolved, err := leader.ReadOwnState(r.Log, r.Ledger, func(v ledger.View) (time.Time, error) {
+		return findResolution(v, ledger.AlarmCoreLacks, t.id) // It may have been registered by hand.
+	})
 	if err != nil {
 		return err
 	}
@@ -152,7 +155,7 @@ func (r *run) repairPremium(ctx context.Context, t task) error {
 	err = r.move(ctx, p.PaymentID, func(ctx context.Context) error {
 		// A rejection of the person would use up the reference.
 		isPaid, failed := p.register.PremiumPaid(ctx, p.who, purpose, p.Year)
-		if failed != nil || isPaid && (isByHand || !p.Registered) { // Another reference is then no second payment.
+		if failed != nil || isPaid && (!resolved.IsZero() || !p.Registered) { // Another reference is no second payment.
 			return failed
 		}
 		wasLost = wasLost || !isPaid

@@ -55,7 +55,7 @@ func (r *Rebuilder) continueWithLoss(
 func (r *Rebuilder) findCoreLoss(ctx context.Context, found *facts) error {
 	in := r.Ledger.InForce()
 	canRepair := r.IsMissing != nil && corerepair.IsPossible(r.Core) && in.Format >= ledger.FormatResults
-	if !canRepair || in.CoreLoss.IsRecovering && !in.CoreLoss.IsRepairing() {
+	if !canRepair || in.CoreLoss.LeavesToRepair() {
 		return nil
 	}
 	marks, err := leader.ReadOwnState(r.Log, r.Ledger, func(v ledger.View) ([]ledger.CoreMark, error) {

@@ -62,6 +62,9 @@ func (l CoreLoss) LastDecision() time.Time { return Latest(l.LastRepair().Began,
 // IsRepairing reports whether a repair is running.
 func (l CoreLoss) IsRepairing() bool { return len(l.Repairs) > 0 && l.LastRepair().Ended.IsZero() }
 
+// LeavesToRepair reports whether a repair that has not begun yet will repeat the movements that a recovery records.
+func (l CoreLoss) LeavesToRepair() bool { return l.IsRecovering && !l.IsRepairing() }
+
 // LastExcuse returns the time before which a movement can be missing from the core system although nothing is lost.
 func (l CoreLoss) LastExcuse() time.Time { return Latest(l.Changed, l.Accepted) }
 

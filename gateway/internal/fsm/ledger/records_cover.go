@@ -3,6 +3,7 @@ package ledger
 // This file has the record and the command by which a core system outside holds a virtual limit (R-29).
 
 import (
+	"slices"
 	"time"
 
 	"gongji/gateway/internal/domain/hold"
@@ -44,6 +45,15 @@ type Cover struct {
 	// AtAcceptance has the Holds at the last use of new_core, and then the next Number. It is set at the next change, from
 	// FormatResults on.
 	AtAcceptance []CoverHold `record:"rare"`
+}
+
+// ListAtAcceptance returns what AtAcceptance must be. If the cover has changed before FormatResults, every hold that
+// has ended so far may belong to the accepted loss.
+func (c *Cover) ListAtAcceptance(accepted time.Time) []CoverHold {
+	if accepted.IsZero() || c.Changed > accepted.Unix() && len(c.AtAcceptance) > 0 {
+		return c.AtAcceptance
+	}
+	return slices.Concat(c.Holds, []CoverHold{{Number: c.Number + 1}})
 }
 
 // CoverHold is one hold of a Cover.

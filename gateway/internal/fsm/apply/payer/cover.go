@@ -169,13 +169,8 @@ func ApplyCoverResult(x *journal.Tx, _ time.Time, r *ledger.CoverResult) state.O
 	if asked.Number != r.Number {
 		return state.Outcome{}
 	}
-	if !x.ReplaysBefore(ledger.FormatResults) && c.Changed <= x.CoreLoss.Accepted.Unix() {
-		c.AtAcceptance = slices.Concat(c.Holds, []ledger.CoverHold{{Number: c.Number + 1}})
-	}
+	dateCover(x, c)
 	c.Holds, c.Asked, c.Floor = c.Holds[:len(c.Holds)-1], 0, 0
-	if !x.ReplaysBefore(ledger.FormatBills) {
-		c.Changed = x.Now.Unix()
-	}
 	if r.Held == 0 { // A rejected hold has been released too.
 		MarkWrite(x, ledger.CoreMark{Ended: ledger.FormatReserveRef(c.GrantID, asked.Number)})
 	}
@@ -211,6 +206,16 @@ func ApplyCoverResult(x *journal.Tx, _ time.Time, r *ledger.CoverResult) state.O
 	return state.Outcome{}
 }
 
+// dateCover is called before a cover's holds change, so that a repair knows which period concerns them.
+func dateCover(x *journal.Tx, c *ledger.Cover) {
+	if !x.ReplaysBefore(ledger.FormatResults) {
+		c.AtAcceptance = c.ListAtAcceptance(x.CoreLoss.Accepted)
+	}
+	if !x.ReplaysBefore(ledger.FormatBills) {
+		c.Changed = x.Now.Unix()
+	}
+}
+
 // ExpireCover repeats a call or asks for what is missing, and reports whether the deadline was still the cover's own.
 func ExpireCover(x *journal.Tx, _ time.Time, item state.Deadline) bool {
 	c, g := x.Covers.Get(item.ID), x.Grants.Get(item.ID)
@@ -240,6 +245,9 @@ func ResetCover(x *journal.Tx, c *ledger.Cover, g *ledger.GrantRecord, f *ledger
 
 // replaceCover is ResetCover for a log that knows every reference.
 func replaceCover(x *journal.Tx, c *ledger.Cover, g *ledger.GrantRecord, open []ledger.CoverHold) {
+	if !x.ReplaysBefore(ledger.FormatResults) && !slices.Equal(c.Holds, open) {
+		dateCover(x, c)
+	}
 	c.Holds = slices.Clone(open)
 	c.ForTopUp, c.Floor = false, 0 // what the core holds for a requested top-up is released and asked for again
 	c.Replaced, c.Drawn = 0, max(c.Drawn, c.SumHolds().Less(g.Reserve.Left))

@@ -76,7 +76,7 @@ func RebuildReturn(x *journal.Tx, source federation.Region, f *ledger.RefundFact
 	case !x.ReplaysBefore(ledger.FormatWallet) && said == refund.Done && code.Code(f.Code) == code.AccountClosed:
 		r.RecoverEnd(at, refund.Failed, code.AccountClosed)
 		r.Suspend()
-	case h.InCore && source != x.Self && said == refund.Done && !x.CoreLoss.IsRecovering:
+	case h.InCore && source != x.Self && said == refund.Done && !x.CoreLoss.LeavesToRepair():
 		// The core system has not shown it, and no repair will repeat it.
 		RunReturnActions(x, x.Now, h, r, r.Request(x.Now, r.Amount))
 		return true

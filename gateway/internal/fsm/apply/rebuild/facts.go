@@ -80,7 +80,7 @@ func endRecoveredHold(
 	case h.State.Final() && h.Captured != f.Captured:
 		x.RaiseMoneyAlarm(ledger.AlarmRecoveryIncomplete, h.ID, federation.Region(h.Origin), max(h.Captured, f.Captured))
 	case h.State.Final():
-	case !h.InCore || source == x.Self || x.CoreLoss.IsRecovering:
+	case !h.InCore || source == x.Self || x.CoreLoss.LeavesToRepair():
 		h.RecoverEnd(payer.LostTime(x, f.EndedAt), end, f.Take, f.Captured)
 		payer.ReportPostedDebt(x, h, h.Amount-h.Captured)
 	case end == hold.Captured:
