@@ -56,3 +56,13 @@ func TestInstructDescribesTheList(t *testing.T) {
 		}
 	}
 }
+
+// TestRepairIsOfferedBeforeSettling: an item that operators have settled is never repaired.
+func TestRepairIsOfferedBeforeSettling(t *testing.T) {
+	t.Parallel()
+	next := &admin.Step{Code: "core_lacks", Command: "gateway core repair", Settle: "gateway clearing settle"}
+	out, _ := runAgainst(t, admin.Alarm{What: next.Code, ID: "h-1", Next: next}, "alarms show core_lacks h-1")
+	if _, later, _ := strings.Cut(out, next.Command); !strings.Contains(later, next.Settle) {
+		t.Error(out)
+	}
+}

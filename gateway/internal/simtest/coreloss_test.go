@@ -223,7 +223,7 @@ func (l *coreLoss) beginRepair() error {
 }
 
 // checkRepair waits for the end of the repair. Every account must then be right, or have an alarm. It returns the
-// references that have one.
+// references that have one, and those of listCanceled.
 func (l *coreLoss) checkRepair() ([]string, error) {
 	var lacking []string
 	err := l.eventually(func() error {
@@ -237,7 +237,7 @@ func (l *coreLoss) checkRepair() ([]string, error) {
 			return fmt.Errorf("R-46 %s has not reopened after its repair: %s", l.region.code, status.Core.Cause)
 		}
 		wrong := l.listWrong(books)
-		lacking = nil
+		lacking = l.listCanceled(books)
 		for _, a := range books.alarms {
 			if a.Open && a.What == ledger.AlarmCoreLacks {
 				lacking = append(lacking, a.ID)
@@ -251,6 +251,19 @@ func (l *coreLoss) checkRepair() ([]string, error) {
 	})
 	l.events.addEvent("operator", "", "the repair of %s has ended with alarms for %v", l.region.code, lacking)
 	return lacking, err
+}
+
+// listCanceled returns the lost holds whose missing debit and refunds cancel out. Their accounts are right, so they
+// have no alarm, but the invariants need their movements.
+func (l *coreLoss) listCanceled(books *regionAudit) []string {
+	var refs []string
+	holds := readCoreHolds(l.region.core)
+	for ref := range l.holds {
+		if h := books.holds[ref]; h != nil && holds[ref].Captured < h.Captured && !contradicts(holds[ref], h) {
+			refs = append(refs, ref)
+		}
+	}
+	return refs
 }
 
 // errAccountsStayWrong ends a run without a failure. The invariants would only report what an alarm already says.

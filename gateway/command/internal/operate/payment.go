@@ -15,6 +15,7 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/search"
 	"gongji/internal/bilingual"
 )
@@ -151,7 +152,11 @@ func formatDeadline(v cli.Voice, s *admin.Step) string {
 // node is the result of cli.Remote.NodeFlag.
 func explainStep(v cli.Voice, s *admin.Step, node string) [][]string {
 	rows := v.SayRows("", s.Cause.EN+" → "+s.What.EN, s.Cause.ZH+" → "+s.What.ZH)
-	for _, command := range []string{s.Settle, s.Command} {
+	commands := []string{s.Settle, s.Command}
+	if s.Code == ledger.AlarmCoreLacks { // A settled item is never repaired, so that is the last resort.
+		slices.Reverse(commands)
+	}
+	for _, command := range commands {
 		if command != "" {
 			rows = append(rows, []string{"", "$ " + command + " " + node})
 		}

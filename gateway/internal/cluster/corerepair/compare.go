@@ -101,11 +101,12 @@ func (r *Repairer) comparePeriod(
 	if len(p.holds) > tasksMax {
 		return nil, errTooMany
 	}
-	job.SetProgress(0, int64(len(p.holds)+len(p.wallets)+len(p.premiums)+len(p.returns)))
+	job.SetProgress(0, int64(len(p.holds)+len(p.wallets)+len(p.premiums)+len(p.returns)+len(p.orphans)))
 	older := &comparison{Repairer: r, found: ledger.RepairCore{Since: since}} // This period's repair would not repeat it.
 	for _, step := range []step{
 		{p.holds, c.countHold},
 		{p.wallets, c.countWallet},
+		{p.orphans, c.countOrphan},
 		{p.premiums, c.countPremium},
 		{p.returns, c.countReturn},
 		{p.olderWallets, older.countWallet},
@@ -114,14 +115,22 @@ func (r *Repairer) comparePeriod(
 	} {
 		for page := range slices.Chunk(step.tasks, pageMax) {
 			if err = cmp.Or(r.workOnPage(ctx, page, step.work), job.Yield(ctx, len(page))); err != nil {
-				why := bilingual.Format("The comparison has failed. Check gateway status, and run the command again: %v",
-					"比对失败。请检查 gateway status，然后重新执行命令：%v", err)
-				return nil, code.RefuseWith(code.CoreUnavailable, "", why.EN, why.ZH)
+				return nil, describeFailure(err)
 			}
 		}
 	}
 	c.differsEarly = c.differsEarly || older.differsEarly
 	return c, nil
+}
+
+// describeFailure is for a call to the core system. It returns nil for nil.
+func describeFailure(err error) error {
+	if err == nil {
+		return nil
+	}
+	why := bilingual.Format("The comparison has failed. Check gateway status, and run the command again: %v",
+		"比对失败。请检查 gateway status，然后重新执行命令：%v", err)
+	return code.RefuseWith(code.CoreUnavailable, "", why.EN, why.ZH)
 }
 
 // check says why a region cannot be repaired now.

@@ -5,7 +5,7 @@
 // marks.go looks for a single write, and readback.go does that for the recent ones.
 // expected.go says what the core system should have of one hold, and period.go finds the holds, wallets and premiums
 // of a period. compare.go counts the differences for the approvers. run.go orders the repair, whose calls are in
-// holds.go, wallets.go and premiums.go.
+// holds.go, wallets.go, orphans.go and premiums.go.
 package corerepair
 
 import (

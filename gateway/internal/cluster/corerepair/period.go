@@ -1,6 +1,6 @@
 package corerepair
 
-// This file finds the holds, wallets and premiums that a loss can have affected. It reads only the state.
+// This file finds the holds, wallets and premiums that a loss can have affected.
 
 import (
 	"cmp"
@@ -44,6 +44,7 @@ type period struct {
 	older    []task // the newest holds from before the period
 	wallets  []task
 	premiums []task
+	orphans  []task          // see orphans.go
 	returns  []task          // the suspense items of released money that were returned in the period
 	returned map[string]bool // the holds and wallets whose suspense items were returned in the period
 	// The newest wallets, premiums and returns from before the period only show whether it begins too late.
@@ -75,7 +76,11 @@ func (r *Repairer) readPeriod(ctx context.Context, job *leader.Job, since time.T
 	}
 	p.holds = append(p.holds, p.older...)
 	slices.SortFunc(p.holds, byTime)
-	return p, nil
+	var err error
+	for try := 0; try == 0 || err != nil && try < triesMax; try++ {
+		p.orphans, err = r.listOrphans(ctx, job)
+	}
+	return p, describeFailure(err)
 }
 
 func (r *Repairer) scanKeys(

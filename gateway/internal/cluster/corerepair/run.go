@@ -110,9 +110,13 @@ func (r *run) checkStart(ctx context.Context, p *period) error {
 // makePass first frees money, and then places the lost holds in their original order. The wallets hold the rest of
 // their money only after the repair has ended.
 func (r *run) makePass(ctx context.Context, job *leader.Job, p *period) error {
-	job.SetProgress(0, int64(len(p.wallets)+2*len(p.holds)+len(p.premiums)))
+	job.SetProgress(0, int64(len(p.wallets)+len(p.orphans)+2*len(p.holds)+len(p.premiums)))
 	for _, s := range []step{
-		{p.wallets, r.repairWallet}, {p.holds, r.repairSurviving}, {p.holds, r.repairMissing}, {p.premiums, r.repairPremium},
+		{p.wallets, r.repairWallet},
+		{p.orphans, r.repairOrphan},
+		{p.holds, r.repairSurviving},
+		{p.holds, r.repairMissing},
+		{p.premiums, r.repairPremium},
 	} {
 		for page := range slices.Chunk(s.tasks, pageMax) {
 			r.report, r.confirmed = ledger.ReportRepair{Revision: r.revision}, nil

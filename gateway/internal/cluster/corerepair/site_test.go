@@ -295,3 +295,24 @@ func TestEarlyRetryAfterTheLossOfASite(t *testing.T) {
 		w.wantBalance(opening - 71_00)
 	})
 }
+
+// TestLostReleaseOfALostWallet: a recovery has released the backing hold of a wallet that its backup
+// lacks. The database then loses that release.
+func TestLostReleaseOfALostWallet(t *testing.T) {
+	t.Parallel()
+	withUsedCore(t, 1, func(w *world, _ *realCore) {
+		own := w.home.Group.Backup()
+		w.addFamily(1)
+		database, _ := w.backUp()
+		w.restoreGateway(own)
+		w.beginRecovery()
+		w.finishRecovery()
+		w.core.Restore(database)
+		if passTime(time.Minute); !w.isStopped() || w.readTable().held[1] != 1000_00 {
+			w.t.Fatalf("the loss is not noticed, and the accounts are %+v", w.readTable())
+		}
+		if c := w.repair(time.Time{}); c.Wallets.Amount != 1000_00 || w.readTable().held[1] != 0 {
+			w.t.Errorf("the comparison is %+v, and the accounts are %+v", c, w.readTable())
+		}
+	})
+}

@@ -1,0 +1,88 @@
+package corerepair
+
+// This file handles the backing holds of wallets that a restore of the gateway has lost. The recovery has released them
+// and kept no record, so only the core system's list of open holds shows that it has lost such a release.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"gongji/adapters"
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// listOrphans dates each hold by its placement, which is the earliest possible time of its release.
+func (r *Repairer) listOrphans(ctx context.Context, job *leader.Job) ([]task, error) {
+	in := r.Ledger.InForce()
+	if in.History.Began.IsZero() {
+		return nil, nil
+	}
+	var orphans []task
+	err := adapters.WalkOpenHolds(ctx, r.Core, func(page []adapters.OpenHold) error {
+		failed := r.read(func(v ledger.View) error {
+			for _, h := range page {
+				isLost, unread := isOrphan(v, in, h.Ref)
+				if unread != nil {
+					return unread
+				}
+				if isLost {
+					orphans = append(orphans, task{id: h.Ref, at: h.At})
+				}
+			}
+			return nil
+		})
+		return cmp.Or(failed, job.Yield(ctx, 0))
+	})
+	if errors.Is(err, adapters.ErrUnsupported) {
+		return nil, nil
+	}
+	return orphans, err
+}
+
+// isOrphan leaves out a hold whose release the log is still retrying.
+func isOrphan(v ledger.View, in ledger.InForce, ref string) (bool, error) {
+	id, _, isBacking := ledger.ParseReserveRef(ref)
+	if !isBacking || ledger.RegionOfID(id) != in.Self {
+		return false, nil
+	}
+	g, err := v.Grant(id)
+	if g != nil || err != nil {
+		return false, err
+	}
+	c, err := v.Cover(id)
+	return c == nil || !slices.Contains(c.ListRefs(), ref), err
+}
+
+func (r *Repairer) readOrphan(t task) (*expected, error) {
+	grantID, _, _ := ledger.ParseReserveRef(t.id)
+	ended := hold.Hold{ID: t.id, GrantID: grantID, State: hold.Released, Ended: t.at}
+	return leader.FindInOwnState(r.Log, r.Ledger, describe, &ledger.HoldRecord{Hold: ended})
+}
+
+func (c *comparison) countOrphan(ctx context.Context, t task) error {
+	e, err := c.readOrphan(t)
+	if err != nil {
+		return err
+	}
+	found, err := c.readStatus(ctx, t.id)
+	if err == nil {
+		c.add(&c.found.Wallets, t, e.compare(found).Amount())
+	}
+	return err
+}
+
+func (r *run) repairOrphan(ctx context.Context, t task) error {
+	e, err := r.readOrphan(t)
+	if err != nil {
+		return err
+	}
+	found, err := r.awaitStatus(ctx, t.id)
+	if err != nil {
+		return err
+	}
+	return r.repairHold(ctx, e, found)
+}
