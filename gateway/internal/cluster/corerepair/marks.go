@@ -23,11 +23,14 @@ func (r *Repairer) IsMissing(ctx context.Context, m ledger.CoreMark) (bool, erro
 		return r.isVoidMissing(ctx, m.Voided)
 	}
 	h, err := r.Core.Status(ctx, m.Placed+m.Ended)
+	if err == nil && h.State == adapters.HoldReleased && h.Held > 0 {
+		r.KeepsAmounts.Store(true)
+	}
 	switch {
 	case err != nil:
 		return false, err
-	case m.Placed != "": // The conformance check lets a core system forget the amount of a released hold.
-		return h.Held == 0 && h.State != adapters.HoldReleased, nil
+	case m.Placed != "":
+		return h.Held == 0 && (h.State != adapters.HoldReleased || r.KeepsAmounts.Load()), nil
 	case h.State == adapters.HoldOpen || h.Captured < m.Captured.Fen() || h.Refunded < m.Refunded.Fen():
 		return true, nil
 	}

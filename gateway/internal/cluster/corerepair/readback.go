@@ -37,7 +37,7 @@ type ReadBack struct {
 
 	next    uint64             // the number of the first write that is not listed yet
 	waiting []unread           // in the order of their times
-	open    map[string]bool    // the holds in waiting that have no later write
+	open    map[string]bool    // the holds in waiting that have not been captured
 	due     []ledger.CoreWrite // the most urgent one last
 	losses  uint64             // the adapter's count at the last look
 	// wrote is when the last write was listed, and listed is when the newest ones were.
@@ -134,14 +134,17 @@ func (b *ReadBack) listRecent(v ledger.View, end uint64) error {
 	})
 	for _, w := range slices.Backward(recent) {
 		b.waiting = append(b.waiting, unread{w, time.Now().Add(readBackAfter - recent[0].At.Sub(w.At))})
-		if delete(b.open, w.Mark.Ended); w.Mark.Placed != "" {
+		if w.Mark.Placed != "" {
 			b.open[w.Mark.Placed] = true
+		} else if w.Mark.Captured > 0 {
+			delete(b.open, w.Mark.Ended)
 		}
 	}
 	return err
 }
 
-// moveDue leaves out a hold that has ended meanwhile, so that a bill needs only one read.
+// moveDue leaves out a hold that was captured meanwhile, so that a bill needs only one read. A release proves nothing,
+// because it also succeeds for a lost hold.
 func (b *ReadBack) moveDue(ctx context.Context) {
 	for len(b.waiting) > unreadMax || len(b.waiting) > 0 && time.Now().After(b.waiting[0].dueAt) {
 		w := b.waiting[0]

@@ -25,7 +25,7 @@ var errAwaitsRepair = fmt.Errorf("%w: the hold waits for gateway core repair", a
 func (s *Exchange) Repairer() *corerepair.Repairer {
 	return &corerepair.Repairer{
 		Log: s.Log, Ledger: s.Ledger, Vault: s.Vault, Core: s.Core, CoreCall: s.Timing.CoreCall, CoreCalls: s.CoreCalls,
-		Now: s.Now, Logger: s.Logger,
+		Now: s.Now, Logger: s.Logger, KeepsAmounts: &s.keepsAmounts,
 		Prepare: func(ctx context.Context, h *ledger.HoldRecord, r *ledger.ReturnRecord) (context.Context, error) {
 			return s.addNote(s.withYear(ctx), h, r)
 		},

@@ -119,7 +119,8 @@ type Exchange struct {
 	failedHolds failedHolds
 	openings    seenOpenings
 
-	term atomic.Pointer[term] // nil on a node that does not lead
+	term         atomic.Pointer[term] // nil on a node that does not lead
+	keepsAmounts atomic.Bool          // see corerepair.Repairer
 }
 
 // term is the work of one leadership, and what it has to remember.
