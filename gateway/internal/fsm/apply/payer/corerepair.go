@@ -77,7 +77,8 @@ func ReportRepair(x *journal.Tx, _ time.Time, c *ledger.ReportRepair) state.Outc
 	return state.Outcome{}
 }
 
-// suspendLostRefund turns a finished refund into a suspense item. The hold's totals already include it.
+// suspendLostRefund turns a finished refund into a suspense item. The hold's totals already include it. The
+// money is not on the account, so the wallet cannot keep it.
 func suspendLostRefund(x *journal.Tx, key string) {
 	r := x.Returns.Get(key)
 	if r == nil || r.ReturnedAmount() == 0 || r.InSuspense() {
@@ -86,6 +87,10 @@ func suspendLostRefund(x *journal.Tx, key string) {
 	r.Code = code.AccountClosed
 	x.Returns.Put(key, r)
 	x.OpenIrregular(r.Ref(), ledger.IrregularSuspense, r.Origin, r.Amount)
+	if h := x.Holds.Get(r.HoldID); h != nil && h.IsDrawn() && !x.ReplaysBefore(ledger.FormatResults) {
+		drawFromCover(x, h, r.Amount)
+		x.Holds.Put(h.ID, h)
+	}
 }
 
 // keepLack opens, corrects or deletes the irregular item of a hold. An item whose capture and refunds cancel out needs

@@ -148,6 +148,19 @@ func CountAttributed(x *journal.Tx, g *ledger.GrantRecord, h *ledger.HoldRecord)
 	})
 }
 
+// WidenGap is for a recovered hold that only a peer knows. The core system does not show it in the wallet's gap, so
+// the money that is withheld for other holds must not pay for it.
+func WidenGap(x *journal.Tx, h *ledger.HoldRecord) {
+	g := FindNamedGrant(x, h.GrantID)
+	if g == nil || !h.InCore || x.ReplaysBefore(ledger.FormatResults) {
+		return
+	}
+	if d := FindWalletDoubt(x, g.ID); d != nil && !d.Fresh {
+		d.Gap += h.UsedAmount()
+		KeepWalletDoubt(x, d)
+	}
+}
+
 // changeCoverOnce lets the core system see only the net result of several changes to a wallet.
 func changeCoverOnce(x *journal.Tx, g *ledger.GrantRecord, change func()) {
 	c := x.Covers.Get(g.ID)

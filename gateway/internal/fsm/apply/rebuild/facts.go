@@ -20,6 +20,7 @@ import (
 
 // rebuildHold adds facts to a hold, and reports whether they changed it.
 func rebuildHold(x *journal.Tx, source federation.Region, f *ledger.HoldFacts) bool {
+	isLostInCore := source != x.Self && x.Holds.Get(f.ID) == nil // The core system is read first.
 	h := payer.FindOrAddHold(x, source, f)
 	if h == nil {
 		return false
@@ -38,6 +39,9 @@ func rebuildHold(x *journal.Tx, source federation.Region, f *ledger.HoldFacts) b
 	}
 	switch {
 	case h.Account == "":
+		if isLostInCore {
+			payer.WidenGap(x, h)
+		}
 		payer.Attribute(x, h, h.GrantID)
 	case h.InCore:
 		payer.MarkDrawn(x, h)
