@@ -162,6 +162,39 @@ func TestRestoreFromBeforeChangeOfCore(t *testing.T) {
 	wantSpent(t, other, 0)
 }
 
+// TestDatabaseFromBeforeTheFirstHold (R-33, R-46): a new region loses its site while a hold is open. The database looks
+// like another core system, so operators must declare it.
+func TestDatabaseFromBeforeTheFirstHold(t *testing.T) {
+	t.Parallel()
+	ctx, began := t.Context(), time.Now().Add(-time.Minute)
+	nodes, core := newCoreNodes(t, 1)
+	p := nodes[0]
+	startAll(t, p)
+	awaitGeneration(t, core, 0)
+	database, held := core.Backup(), payAtHome(t, p)
+	saved := p.copySnapshot()
+	p.loseFolder()
+	core.Restore(database)
+	must(node.RestoreWith(p.cfg, saved, node.RestoreOptions{OutsideCore: true}))
+	startAll(t, p)
+	must(leader.Propose(ctx, p.node.Log(), &ledger.BeginRecovery{Generation: 1, Epoch: uint64(time.Now().UnixMicro())}))
+	p.awaitCoreStatus("set new_core")
+
+	p.restartWithCore(core, findLastingDay().String())
+	until(t, "the recovery is finished", func() bool {
+		out, err := leader.Propose(ctx, p.node.Log(), &ledger.FinishRecovery{Generation: 1})
+		return err == nil && out.Code == "" && !p.node.Generations().Ledger.InForce().History.InRecovery()
+	})
+	p.restartWithCore(core, "")
+	since := `{"since":"` + began.Format(time.RFC3339) + `"}`
+	if code, body := p.callAs(nil, http.MethodPost, "/admin/v1/core/repair", since); code != http.StatusNoContent {
+		t.Fatalf("the repair gets %d: %s", code, body)
+	}
+	must(dial(t, p).Confirm(ctx, held.PaymentID, client.Confirmation{RequestID: client.NewRequestID()}, 0))
+	awaitPaymentStatus(t, p, held.PaymentID, client.PaymentCaptured)
+	wantSpent(t, core, 60_00)
+}
+
 // TestPremiumWaitsForItsCore (R-20, R-25): a registration is under way when the node starts with another core system.
 // The earlier one may have executed it, and only that one recognizes the retry.
 func TestPremiumWaitsForItsCore(t *testing.T) {

@@ -4,9 +4,12 @@ package simtest_test
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 	"time"
 
 	"gongji/adapters"
+	"gongji/adapters/adaptertest"
 )
 
 // pharmacyRef is the reference of a purchase outside the gateway, and of its refund.
@@ -154,6 +157,10 @@ func (s *swarm) loseSite() error {
 			func() error { known = readCoreHolds(r.core); return s.backUpRegion(c) },
 		}
 		first := s.dice.IntN(2)
+		isPayment := func(h adaptertest.SimHold) bool { return h.Hold.Held > 0 && strings.HasPrefix(h.Ref, "h-") }
+		if first == 0 && !slices.ContainsFunc(r.core.Holds(), isPayment) {
+			first = 1 // An older database would need new_core. See TestDatabaseFromBeforeTheFirstHold.
+		}
 		err := cmp.Or(backUps[first](), backUps[1-first]())
 		c.coreLoss.known = known
 		return err

@@ -201,7 +201,9 @@ func (k *Keeper) compareHolds(ctx context.Context, p Place, finding *coreFinding
 		return failed
 	}
 	g, unread := p.readGeneration(ctx)
-	if h := k.Ledger.InForce().History; unread == nil && h.ID != "" && g.History == h.ID && !h.InRecovery() {
+	h := k.Ledger.InForce().History
+	hasHistory := unread == nil && h.ID != "" && g.History == h.ID
+	if hasHistory && !h.InRecovery() {
 		return nil
 	}
 	if finding.holds == nil {
@@ -215,7 +217,7 @@ func (k *Keeper) compareHolds(ctx context.Context, p Place, finding *coreFinding
 		return err
 	case unread != nil && !errors.Is(unread, adapters.ErrUnsupported):
 		return unread
-	case finding.holds.unfinished > 0:
+	case finding.holds.unfinished > 0 && !hasHistory: // The region's own database can be older than its first hold.
 		return unfinishedInCore(finding.holds.unfinished)
 	case !k.NewCore():
 		return errUndeclaredCore
