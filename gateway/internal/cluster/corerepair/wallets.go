@@ -57,12 +57,9 @@ func (r *Repairer) examineWallet(
 }
 
 // dateRelease returns the latest time at which a backing hold can have ended. The log knows only whether that was
-// before the last accepted loss, after which the agency may have credited its money by hand.
+// before the last accepted loss.
 func (r *Repairer) dateRelease(c *ledger.Cover, number int) time.Time {
-	accepted := r.Ledger.InForce().CoreLoss.Accepted
-	holds := c.ListAtAcceptance(accepted)
-	wasListed := slices.ContainsFunc(holds, func(h ledger.CoverHold) bool { return h.Number == number })
-	if len(holds) > 0 && number < holds[len(holds)-1].Number && !wasListed {
+	if accepted := r.Ledger.InForce().CoreLoss.Accepted; c.HadEndedAt(accepted, number) {
 		return accepted
 	}
 	return r.Now()

@@ -47,13 +47,14 @@ var errCursor = errors.New("recovery: the core system returned the same cursor t
 type coreReading struct {
 	*Rebuilder
 
-	job     *leader.Job
-	found   *facts
-	refs    map[string]*holdClues // the references to look at
-	entries []adapters.Movement
-	returns []*ledger.SuspenseResult
-	placed  map[string][]ledger.CoverHold // the backing holds of the lost interval, by grant
-	orphans []string                      // the references of the backing holds of lost wallets
+	job      *leader.Job
+	found    *facts
+	refs     map[string]*holdClues // the references to look at
+	entries  []adapters.Movement
+	returns  []*ledger.SuspenseResult
+	placed   map[string][]ledger.CoverHold // the backing holds of the lost interval, by grant
+	orphans  []string                      // the references of the backing holds of lost wallets
+	released []string                      // those of them that this reading has released
 	// unreleased has the open backing holds of lost wallets, by grant.
 	unreleased map[string][]ledger.CoverHold
 	outdated   map[string]bool // the wallets of which the core system lacks a backing hold that the backup has
@@ -396,7 +397,8 @@ func (c *coreReading) addCoverHold(grantID string, number int, status adapters.H
 		c.placed[grantID] = append(c.placed[grantID], h)
 	}
 	f := c.found.covers.find(grantID, ledger.CoverFacts{GrantID: grantID})
-	if f.Number = max(f.Number, number); status.State == adapters.HoldOpen {
+	isAccepted := cover != nil && cover.HadEndedAt(c.Ledger.InForce().CoreLoss.Accepted, number)
+	if f.Number = max(f.Number, number); status.State == adapters.HoldOpen && !isAccepted {
 		f.Open = append(f.Open, h)
 		slices.SortFunc(f.Open, func(a, b ledger.CoverHold) int { return a.Number - b.Number })
 	}
@@ -413,6 +415,7 @@ func (c *coreReading) releaseOrphans(ctx context.Context) error {
 			release := func(ctx context.Context) error { return c.Core.Release(ctx, adapters.Call{Ref: ref + "/r"}, ref) }
 			err := c.callCore(ctx, func(ctx context.Context) error { return c.keepUnreturned(ctx, ref, release) })
 			if err == nil {
+				c.released = append(c.released, ref)
 				continue
 			}
 			if ctx.Err() != nil {

@@ -123,7 +123,7 @@ func (c *coreReading) markNewest(ctx context.Context) error {
 		}
 	}
 	slices.Reverse(refs)
-	refs = append(refs, c.orphans[:min(len(c.orphans), newestEntries)]...) // The recovery has just released them.
+	refs = append(refs, c.released[max(0, len(c.released)-newestEntries):]...)
 	marks := make([]ledger.CoreMark, len(refs))
 	var calls errgroup.Group
 	for i, ref := range refs {

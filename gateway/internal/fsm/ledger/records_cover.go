@@ -56,6 +56,14 @@ func (c *Cover) ListAtAcceptance(accepted time.Time) []CoverHold {
 	return slices.Concat(c.Holds, []CoverHold{{Number: c.Number + 1}})
 }
 
+// HadEndedAt reports whether a backing hold may have ended before the last accepted loss. The agency may then have
+// credited its money by hand, so it must not be released again.
+func (c *Cover) HadEndedAt(accepted time.Time, number int) bool {
+	holds := c.ListAtAcceptance(accepted)
+	wasListed := slices.ContainsFunc(holds, func(h CoverHold) bool { return h.Number == number })
+	return len(holds) > 0 && number < holds[len(holds)-1].Number && !wasListed
+}
+
 // CoverHold is one hold of a Cover.
 type CoverHold struct {
 	Number int

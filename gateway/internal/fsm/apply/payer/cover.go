@@ -232,6 +232,9 @@ func ExpireCover(x *journal.Tx, _ time.Time, item state.Deadline) bool {
 
 // ResetCover replaces a cover's holds by those that the core system has, and plans the next call.
 func ResetCover(x *journal.Tx, c *ledger.Cover, g *ledger.GrantRecord, f *ledger.CoverFacts) {
+	if !x.ReplaysBefore(ledger.FormatResults) && f.Number > c.Number {
+		dateCover(x, c) // The holds of the lost interval are newer than any loss that the backup has accepted.
+	}
 	c.Number = max(c.Number, f.Number)
 	if !x.ReplaysBefore(ledger.FormatResults) {
 		c.Skipped = slices.DeleteFunc(c.Skipped, func(after ledger.CoverHold) bool { // A second reading has found more.
