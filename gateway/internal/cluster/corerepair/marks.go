@@ -29,8 +29,9 @@ func (r *Repairer) IsMissing(ctx context.Context, m ledger.CoreMark) (bool, erro
 	switch {
 	case err != nil:
 		return false, err
-	case m.Placed != "":
-		return h.Held == 0 && (h.State != adapters.HoldReleased || r.KeepsAmounts.Load()), nil
+	case m.Placed != "": // A new leader must not end a stop because it has seen no amount yet.
+		needsAmount := r.KeepsAmounts.Load() || m == r.Ledger.InForce().CoreLoss.Lacks
+		return h.Held == 0 && (h.State != adapters.HoldReleased || needsAmount), nil
 	case h.State == adapters.HoldOpen || h.Captured < m.Captured.Fen() || h.Refunded < m.Refunded.Fen():
 		return true, nil
 	}

@@ -15,14 +15,38 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// listOrphans dates each hold by its placement, which is the earliest possible time of its release.
+// patientLister retries a page that fails, so that a long list does not begin again.
+type patientLister struct {
+	adapters.Core
+
+	repairer *Repairer
+}
+
+func (l patientLister) OpenHolds(ctx context.Context, cursor string) ([]adapters.OpenHold, string, error) {
+	lister, canList := l.Core.(adapters.HoldLister)
+	if !canList {
+		return nil, "", nil
+	}
+	var page []adapters.OpenHold
+	var next string
+	err := l.repairer.retry(ctx, func(ctx context.Context) error {
+		var failed error
+		if page, next, failed = lister.OpenHolds(ctx, cursor); errors.Is(failed, adapters.ErrUnsupported) {
+			return nil
+		}
+		return failed
+	})
+	return page, next, err
+}
+
+// listOrphans dates each release by the last recovery, which has made it or found it done.
 func (r *Repairer) listOrphans(ctx context.Context, job *leader.Job) ([]task, error) {
 	in := r.Ledger.InForce()
 	if in.History.Began.IsZero() {
 		return nil, nil
 	}
 	var orphans []task
-	err := adapters.WalkOpenHolds(ctx, r.Core, func(page []adapters.OpenHold) error {
+	err := adapters.WalkOpenHolds(ctx, patientLister{r.Core, r}, func(page []adapters.OpenHold) error {
 		failed := r.read(func(v ledger.View) error {
 			for _, h := range page {
 				isLost, unread := isOrphan(v, in, h.Ref)
@@ -30,16 +54,13 @@ func (r *Repairer) listOrphans(ctx context.Context, job *leader.Job) ([]task, er
 					return unread
 				}
 				if isLost {
-					orphans = append(orphans, task{id: h.Ref, at: h.At})
+					orphans = append(orphans, task{id: h.Ref, at: ledger.Latest(h.At, in.History.Began)})
 				}
 			}
 			return nil
 		})
 		return cmp.Or(failed, job.Yield(ctx, 0))
 	})
-	if errors.Is(err, adapters.ErrUnsupported) {
-		return nil, nil
-	}
 	return orphans, err
 }
 

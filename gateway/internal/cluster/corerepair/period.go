@@ -77,9 +77,7 @@ func (r *Repairer) readPeriod(ctx context.Context, job *leader.Job, since time.T
 	p.holds = append(p.holds, p.older...)
 	slices.SortFunc(p.holds, byTime)
 	var err error
-	for try := 0; try == 0 || err != nil && try < triesMax; try++ {
-		p.orphans, err = r.listOrphans(ctx, job)
-	}
+	p.orphans, err = r.listOrphans(ctx, job)
 	return p, describeFailure(err)
 }
 

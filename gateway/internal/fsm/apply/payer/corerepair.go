@@ -87,8 +87,15 @@ func suspendLostRefund(x *journal.Tx, key string) {
 	r.Code = code.AccountClosed
 	x.Returns.Put(key, r)
 	x.OpenIrregular(r.Ref(), ledger.IrregularSuspense, r.Origin, r.Amount)
-	if h := x.Holds.Get(r.HoldID); h != nil && h.IsDrawn() && !x.ReplaysBefore(ledger.FormatResults) {
+	h := x.Holds.Get(r.HoldID)
+	if h == nil || !h.IsDrawn() || x.ReplaysBefore(ledger.FormatResults) {
+		return
+	}
+	if c := x.Covers.Get(h.GrantID); c != nil {
+		drawn := c.Drawn
 		drawFromCover(x, h, r.Amount)
+		c.Drawn = drawn // The core system holds none of that money, so no backing hold must be released for it.
+		x.Covers.Put(c.GrantID, c)
 		x.Holds.Put(h.ID, h)
 	}
 }
