@@ -390,19 +390,37 @@ func (c *coreReading) addCoverHold(grantID string, number int, status adapters.H
 	if cover == nil {
 		c.orphans = append(c.orphans, ledger.FormatReserveRef(grantID, number))
 	}
-	if cover == nil && status.State == adapters.HoldOpen {
+	isOpen := status.State == adapters.HoldOpen
+	if isOpen {
+		if isOpen, err = c.mayAdopt(cover, grantID, number); err != nil {
+			return err
+		}
+	}
+	if cover == nil && isOpen {
 		c.unreleased[grantID] = append(c.unreleased[grantID], h)
 	}
 	if status.Held > 0 && (cover == nil || number > cover.Number) && len(c.placed[grantID]) < ledger.TopUpsMax {
 		c.placed[grantID] = append(c.placed[grantID], h)
 	}
 	f := c.found.covers.find(grantID, ledger.CoverFacts{GrantID: grantID})
-	isAccepted := cover != nil && cover.HadEndedAt(c.Ledger.InForce().CoreLoss.Accepted, number)
-	if f.Number = max(f.Number, number); status.State == adapters.HoldOpen && !isAccepted {
+	if f.Number = max(f.Number, number); isOpen {
 		f.Open = append(f.Open, h)
 		slices.SortFunc(f.Open, func(a, b ledger.CoverHold) int { return a.Number - b.Number })
 	}
 	return nil
+}
+
+// mayAdopt reports false for an open backing hold whose money the agency may have credited by hand, after operators
+// accepted the loss of its release. cover is nil if the wallet is lost.
+func (c *coreReading) mayAdopt(cover *ledger.Cover, grantID string, number int) (bool, error) {
+	accepted := c.Ledger.InForce().CoreLoss.Accepted
+	if cover != nil || accepted.IsZero() {
+		return cover == nil || !cover.HadEndedAt(accepted, number), nil
+	}
+	return leader.ReadOwnState(c.Log, c.Ledger, func(v ledger.View) (bool, error) {
+		alarm, err := v.Alarm(ledger.AlarmHoldForgotten, ledger.FormatReserveRef(grantID, number))
+		return alarm == nil || alarm.IsOpen() || alarm.By == ledger.ByGateway, err
+	})
 }
 
 // releaseOrphans releases the backing holds of lost wallets, because no payment can draw from them. The ledger repeats

@@ -232,7 +232,7 @@ func ExpireCover(x *journal.Tx, _ time.Time, item state.Deadline) bool {
 
 // ResetCover replaces a cover's holds by those that the core system has, and plans the next call.
 func ResetCover(x *journal.Tx, c *ledger.Cover, g *ledger.GrantRecord, f *ledger.CoverFacts) {
-	if !x.ReplaysBefore(ledger.FormatResults) && f.Number > c.Number {
+	if !x.ReplaysBefore(ledger.FormatResults) && !x.CoreLoss.Accepted.IsZero() {
 		dateCover(x, c) // The holds of the lost interval are newer than any loss that the backup has accepted.
 	}
 	c.Number = max(c.Number, f.Number)
