@@ -40,8 +40,8 @@ type Repairer struct {
 	CoreCalls int           // how many calls may be in progress
 	Now       func() time.Time
 	Logger    *slog.Logger
-	// KeepsAmounts is set once the core system has shown the amount of a released hold, which the contract does not
-	// require. From then on, a released hold without an amount is one that was lost before its release.
+	// KeepsAmounts is set once the core system has shown the amount of a released hold, which the conformance check does
+	// not require. From then on, a released hold without an amount is one that was lost before its release.
 	KeepsAmounts *atomic.Bool
 	// Prepare adds the benefit year and the note with which a hold or a refund was first sent. The refund may be nil.
 	Prepare func(ctx context.Context, h *ledger.HoldRecord, r *ledger.ReturnRecord) (context.Context, error)

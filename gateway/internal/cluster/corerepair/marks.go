@@ -29,9 +29,8 @@ func (r *Repairer) IsMissing(ctx context.Context, m ledger.CoreMark) (bool, erro
 	switch {
 	case err != nil:
 		return false, err
-	case m.Placed != "": // A new leader must not end a stop because it has seen no amount yet.
-		needsAmount := r.KeepsAmounts.Load() || m == r.Ledger.InForce().CoreLoss.Lacks
-		return h.Held == 0 && (h.State != adapters.HoldReleased || needsAmount), nil
+	case m.Placed != "":
+		return h.Held == 0 && (h.State != adapters.HoldReleased || m.NeedsAmount), nil
 	case h.State == adapters.HoldOpen || h.Captured < m.Captured.Fen() || h.Refunded < m.Refunded.Fen():
 		return true, nil
 	}

@@ -29,7 +29,7 @@ func (l patientLister) OpenHolds(ctx context.Context, cursor string) ([]adapters
 	}
 	var page []adapters.OpenHold
 	var next string
-	err := l.repairer.retry(ctx, func(ctx context.Context) error {
+	err := l.repairer.retry(ctx, func(context.Context) error { // Without an index, a page can take longer than a call.
 		var failed error
 		if page, next, failed = lister.OpenHolds(ctx, cursor); errors.Is(failed, adapters.ErrUnsupported) {
 			return nil

@@ -34,6 +34,8 @@ type CoreMark struct {
 	Returned string `record:"rare"` // a hold whose released money has been returned to its account
 	Premium  string `record:"rare"` // the payment of a registered premium
 	Writes   uint64 `record:"rare"` // counts the CoreWrites, and is set only under MetaCoreMark
+	// NeedsAmount means that Placed counts as lost if it is released without an amount.
+	NeedsAmount bool `record:"rare"`
 }
 
 // CoreWrite is the mark of one write that the core system has confirmed, from FormatResults on.

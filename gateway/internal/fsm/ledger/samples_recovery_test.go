@@ -7,7 +7,7 @@ import (
 )
 
 func sampleCoreMark() ledger.CoreMark {
-	return ledger.CoreMark{"h-2", "h-1", 4, 3, true, true, "h-1/1", "h-1/2", "h-3", "p-1", 5}
+	return ledger.CoreMark{"h-2", "h-1", 4, 3, true, true, "h-1/1", "h-1/2", "h-3", "p-1", 5, true}
 }
 
 func sampleRecoveryCommands() []state.Command {

@@ -1875,20 +1875,23 @@ func (r *CoreMark) Walk(c *record.Coder) {
 	record.Int(c, &r.Refunded)
 	c.Bool(&r.Fenced)
 	c.Bool(&r.Reset)
-	if r.Refund != "" || r.Voided != "" || r.Returned != "" || r.Premium != "" || r.Writes != 0 || c.IsReading() {
+	if r.Refund != "" || r.Voided != "" || r.Returned != "" || r.Premium != "" || r.Writes != 0 || r.NeedsAmount || c.IsReading() {
 		record.Str(c, &r.Refund)
 	}
-	if r.Voided != "" || r.Returned != "" || r.Premium != "" || r.Writes != 0 || c.IsReading() {
+	if r.Voided != "" || r.Returned != "" || r.Premium != "" || r.Writes != 0 || r.NeedsAmount || c.IsReading() {
 		record.Str(c, &r.Voided)
 	}
-	if r.Returned != "" || r.Premium != "" || r.Writes != 0 || c.IsReading() {
+	if r.Returned != "" || r.Premium != "" || r.Writes != 0 || r.NeedsAmount || c.IsReading() {
 		record.Str(c, &r.Returned)
 	}
-	if r.Premium != "" || r.Writes != 0 || c.IsReading() {
+	if r.Premium != "" || r.Writes != 0 || r.NeedsAmount || c.IsReading() {
 		record.Str(c, &r.Premium)
 	}
-	if r.Writes != 0 || c.IsReading() {
+	if r.Writes != 0 || r.NeedsAmount || c.IsReading() {
 		c.U64(&r.Writes)
+	}
+	if r.NeedsAmount || c.IsReading() {
+		c.Bool(&r.NeedsAmount)
 	}
 }
 
