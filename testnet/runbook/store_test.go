@@ -110,8 +110,10 @@ func (f *federation) recoverWithoutPeer() {
 		" office-1 --reason lost"
 	f.do("lin", revocation)
 	lost := f.pay(f.shanghai, f.bill(f.shanghai, bj.child, "9.00", "auto"), "captured")
+	f.awaitBackup() // The continuous backup is then newer, and the refusal has the flags that give it up.
 	f.end("broker.pid", syscall.SIGTERM)
-	f.loseAndRestore(fmt.Sprintf(" --from %s --name $(gateway backup list --from %[1]s | sed -n '1s/:.*//p')", manual))
+	f.loseAndRestore(fmt.Sprintf(" --from %s $(%s --from %[1]s 2>&1 | grep -o -e '--name [^ ]* --index [0-9]*' | uniq)",
+		manual, f.page("backup.md", "Restore each node").command("gateway restore")))
 
 	call := f.callWithKey("office-1.pem", bj.nodes[0]) + " GET /v1/info"
 	f.retry("", call)
