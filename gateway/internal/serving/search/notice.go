@@ -8,10 +8,10 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// findNotice is the number of the notice that told a payment's present status; 0 if there is none any more.
+// findNotice returns the number of the notice that reported a payment's present status, or 0 if it is gone.
 func findNotice(v ledger.View, p *ledger.PaymentRecord) (uint64, error) {
 	at := ledger.LastChange(p.StateChanges, p.Created)
-	if p.Held == 0 && p.State.Final() { // declined is told while its holds are still being released
+	if p.Held == 0 && p.State.Final() { // A decline is reported while its holds are still being released.
 		if n, err := findNoticeAt(v, p, p.Decided()); n != 0 || err != nil {
 			return n, err
 		}

@@ -94,7 +94,7 @@ func suspendLostRefund(x *journal.Tx, key string) {
 	if c := x.Covers.Get(h.GrantID); c != nil {
 		drawn := c.Drawn
 		drawFromCover(x, h, r.Amount)
-		c.Drawn = drawn // The core system holds none of that money, so no backing hold must be released for it.
+		c.Drawn = drawn // The core system holds none of that money, so it needs no release.
 		x.Covers.Put(c.GrantID, c)
 		x.Holds.Put(h.ID, h)
 	}
