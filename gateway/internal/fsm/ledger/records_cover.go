@@ -42,26 +42,25 @@ type Cover struct {
 	Changed int64 `record:"rare"`
 	// Skipped has the Number after which each recovery has skipped CoverNumberSkip references, from FormatResults on.
 	Skipped []CoverHold `record:"rare"`
-	// AtAcceptance has the Holds at the last use of new_core, and then the next Number. It is set at the next change, from
-	// FormatResults on.
+	// AtAcceptance has the Holds and then the next Number, as they were when new_core was used.
 	AtAcceptance []CoverHold `record:"rare"`
+	Accepted     int64       `record:"rare"` // when that was, in Unix milliseconds
 }
 
-// ListAtAcceptance returns what AtAcceptance must be. If the cover has changed before FormatResults, every hold that
-// has ended so far may belong to the accepted loss.
-func (c *Cover) ListAtAcceptance(accepted time.Time) []CoverHold {
-	if accepted.IsZero() || c.Changed > accepted.Unix() && len(c.AtAcceptance) > 0 {
-		return c.AtAcceptance
+// NoteAcceptance is called when a cover is read, so it sees the cover as the last use of new_core has left it. After an
+// upgrade to FormatResults, every hold that has ended so far may belong to the accepted loss.
+func (c *Cover) NoteAcceptance(accepted time.Time) {
+	if !accepted.IsZero() && c.Accepted != accepted.UnixMilli() {
+		c.Accepted, c.AtAcceptance = accepted.UnixMilli(), slices.Concat(c.Holds, []CoverHold{{Number: c.Number + 1}})
 	}
-	return slices.Concat(c.Holds, []CoverHold{{Number: c.Number + 1}})
 }
 
 // HadEndedAt reports whether a backing hold may have ended before the last accepted loss. The agency may then have
 // credited its money by hand, so it must not be released again.
 func (c *Cover) HadEndedAt(accepted time.Time, number int) bool {
-	holds := c.ListAtAcceptance(accepted)
-	wasListed := slices.ContainsFunc(holds, func(h CoverHold) bool { return h.Number == number })
-	return len(holds) > 0 && number < holds[len(holds)-1].Number && !wasListed
+	c.NoteAcceptance(accepted)
+	wasListed := slices.ContainsFunc(c.AtAcceptance, func(h CoverHold) bool { return h.Number == number })
+	return len(c.AtAcceptance) > 0 && number < c.AtAcceptance[len(c.AtAcceptance)-1].Number && !wasListed
 }
 
 // CoverHold is one hold of a Cover.

@@ -477,6 +477,7 @@ func sampleNotices() []sample {
 			1, 5, 6, time.Minute, true, 7,
 			[]ledger.CoverHold{{8, 9}},
 			[]ledger.CoverHold{{10, 11}},
+			12,
 		}),
 		of("pauses", ledger.PausesRecord{[]ledger.Pause{{"310000", "li", "why", sampleTime(1)}}}),
 		of("alarm", ledger.AlarmRecord{ledger.AlarmShortfall, "p-1", "310000", 5, sampleTime(1), sampleTime(2), "li", "why"}),

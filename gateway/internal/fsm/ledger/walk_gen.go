@@ -1932,38 +1932,41 @@ func (r *Cover) Walk(c *record.Coder) {
 	c.Bool(&r.Short)
 	record.Int(c, &r.Wait)
 	c.Time(&r.Due)
-	if len(r.TopUps) > 0 || r.ForTopUp || r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || c.IsReading() {
+	if len(r.TopUps) > 0 || r.ForTopUp || r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || r.Accepted != 0 || c.IsReading() {
 		record.List(c, &r.TopUps)
 	}
-	if r.ForTopUp || r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || c.IsReading() {
+	if r.ForTopUp || r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || r.Accepted != 0 || c.IsReading() {
 		c.Bool(&r.ForTopUp)
 	}
-	if r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || c.IsReading() {
+	if r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || r.Accepted != 0 || c.IsReading() {
 		record.Int(c, &r.Floor)
 	}
-	if r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || c.IsReading() {
+	if r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || r.Accepted != 0 || c.IsReading() {
 		record.Int(c, &r.Replaced)
 	}
-	if r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || c.IsReading() {
+	if r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || r.Accepted != 0 || c.IsReading() {
 		record.Int(c, &r.Returning)
 	}
-	if r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || c.IsReading() {
+	if r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || r.Accepted != 0 || c.IsReading() {
 		record.Int(c, &r.Asked)
 	}
-	if r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || c.IsReading() {
+	if r.Retry != 0 || r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || r.Accepted != 0 || c.IsReading() {
 		record.Int(c, &r.Retry)
 	}
-	if r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || c.IsReading() {
+	if r.Uninsured || r.Changed != 0 || len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || r.Accepted != 0 || c.IsReading() {
 		c.Bool(&r.Uninsured)
 	}
-	if r.Changed != 0 || len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || c.IsReading() {
+	if r.Changed != 0 || len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || r.Accepted != 0 || c.IsReading() {
 		record.Int(c, &r.Changed)
 	}
-	if len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || c.IsReading() {
+	if len(r.Skipped) > 0 || len(r.AtAcceptance) > 0 || r.Accepted != 0 || c.IsReading() {
 		record.List(c, &r.Skipped)
 	}
-	if len(r.AtAcceptance) > 0 || c.IsReading() {
+	if len(r.AtAcceptance) > 0 || r.Accepted != 0 || c.IsReading() {
 		record.List(c, &r.AtAcceptance)
+	}
+	if r.Accepted != 0 || c.IsReading() {
+		record.Int(c, &r.Accepted)
 	}
 }
 

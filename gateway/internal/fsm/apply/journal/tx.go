@@ -30,7 +30,7 @@ type Tx struct {
 	Tokens         *state.Table[ledger.TokenRecord] // of generation 0
 	LaterTokens    *state.Table[ledger.TokenRecord] // of every other generation
 	Grants         *state.Table[ledger.GrantRecord]
-	Covers         *state.Table[ledger.Cover]
+	Covers         CoverTable
 	Pairs          *state.Table[ledger.PairRecord]
 	Index          *state.Table[ledger.IndexRecord] // of grants that are not over
 	EndedIndex     *state.Table[ledger.IndexRecord] // of grants that are
@@ -57,6 +57,22 @@ type Tx struct {
 	MergePremiums        func(from, to string)         // calls visit.MergePremiums
 }
 
+// CoverTable notes the last accepted loss in a cover before any command can change its holds.
+type CoverTable struct {
+	*state.Table[ledger.Cover]
+
+	x *Tx
+}
+
+// Get returns a cover, or nil.
+func (t CoverTable) Get(grantID string) *ledger.Cover {
+	c := t.Table.Get(grantID)
+	if c != nil && !t.x.ReplaysBefore(ledger.FormatResults) {
+		c.NoteAcceptance(t.x.CoreLoss.Accepted)
+	}
+	return c
+}
+
 // New makes the transaction of a region. apply carries out any command, and is used for those that an operator's
 // command contains.
 func New(cfg ledger.Config, apply func(now time.Time, c state.Command) state.Outcome) *Tx {
@@ -74,7 +90,6 @@ func New(cfg ledger.Config, apply func(now time.Time, c state.Command) state.Out
 		Tokens:         state.NewTable[ledger.TokenRecord](x, state.KeyToken),
 		LaterTokens:    state.NewTable[ledger.TokenRecord](x, state.KeyTokens),
 		Grants:         state.NewTable[ledger.GrantRecord](x, state.KeyGrant),
-		Covers:         state.NewTable[ledger.Cover](x, state.KeyCover),
 		Pairs:          state.NewTable[ledger.PairRecord](x, state.KeyGrantPair),
 		Index:          state.NewTable[ledger.IndexRecord](x, state.KeyIndex),
 		EndedIndex:     state.NewTable[ledger.IndexRecord](x, state.KeyEndedIndex),
@@ -88,6 +103,7 @@ func New(cfg ledger.Config, apply func(now time.Time, c state.Command) state.Out
 		Feeds:          state.NewTable[ledger.NoticeFeed](x, state.KeyNotice),
 		FeedHeads:      state.NewTable[ledger.FeedHead](x, state.KeyFeed),
 	}
+	t.Covers = CoverTable{state.NewTable[ledger.Cover](x, state.KeyCover), t}
 	t.Office = access.New(x, string(cfg.Self), cfg.Hash, ledger.DecodeCommand, apply)
 	return t
 }

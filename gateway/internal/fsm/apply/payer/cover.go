@@ -169,7 +169,9 @@ func ApplyCoverResult(x *journal.Tx, _ time.Time, r *ledger.CoverResult) state.O
 	if asked.Number != r.Number {
 		return state.Outcome{}
 	}
-	dateCover(x, c)
+	if !x.ReplaysBefore(ledger.FormatBills) {
+		c.Changed = x.Now.Unix()
+	}
 	c.Holds, c.Asked, c.Floor = c.Holds[:len(c.Holds)-1], 0, 0
 	if r.Held == 0 { // A rejected hold has been released too.
 		MarkWrite(x, ledger.CoreMark{Ended: ledger.FormatReserveRef(c.GrantID, asked.Number)})
@@ -206,16 +208,6 @@ func ApplyCoverResult(x *journal.Tx, _ time.Time, r *ledger.CoverResult) state.O
 	return state.Outcome{}
 }
 
-// dateCover is called before a cover's holds change, so that a repair knows which period concerns them.
-func dateCover(x *journal.Tx, c *ledger.Cover) {
-	if !x.ReplaysBefore(ledger.FormatResults) {
-		c.AtAcceptance = c.ListAtAcceptance(x.CoreLoss.Accepted)
-	}
-	if !x.ReplaysBefore(ledger.FormatBills) {
-		c.Changed = x.Now.Unix()
-	}
-}
-
 // ExpireCover repeats a call or asks for what is missing, and reports whether the deadline was still the cover's own.
 func ExpireCover(x *journal.Tx, _ time.Time, item state.Deadline) bool {
 	c, g := x.Covers.Get(item.ID), x.Grants.Get(item.ID)
@@ -232,9 +224,6 @@ func ExpireCover(x *journal.Tx, _ time.Time, item state.Deadline) bool {
 
 // ResetCover replaces a cover's holds by those that the core system has, and plans the next call.
 func ResetCover(x *journal.Tx, c *ledger.Cover, g *ledger.GrantRecord, f *ledger.CoverFacts) {
-	if !x.ReplaysBefore(ledger.FormatResults) && !x.CoreLoss.Accepted.IsZero() {
-		dateCover(x, c) // The holds of the lost interval are newer than any loss that the backup has accepted.
-	}
 	c.Number = max(c.Number, f.Number)
 	if !x.ReplaysBefore(ledger.FormatResults) {
 		c.Skipped = slices.DeleteFunc(c.Skipped, func(after ledger.CoverHold) bool { // A second reading has found more.
@@ -249,7 +238,7 @@ func ResetCover(x *journal.Tx, c *ledger.Cover, g *ledger.GrantRecord, f *ledger
 // replaceCover is ResetCover for a log that knows every reference.
 func replaceCover(x *journal.Tx, c *ledger.Cover, g *ledger.GrantRecord, open []ledger.CoverHold) {
 	if !x.ReplaysBefore(ledger.FormatResults) && !slices.Equal(c.Holds, open) {
-		dateCover(x, c)
+		c.Changed = x.Now.Unix()
 	}
 	c.Holds = slices.Clone(open)
 	c.ForTopUp, c.Floor = false, 0 // what the core holds for a requested top-up is released and asked for again
