@@ -261,6 +261,11 @@ func (c *centerDrill) checkNotDelayed() {
 			continue
 		}
 		s := c.readStatement(code)
+		// A member asks the center every ten minutes, so it can lack the votes for a month that has only just been closed.
+		if slices.ContainsFunc(s.DoNotPay, func(r admin.ClearingRound) bool { return c.now().Sub(r.At) < 10*time.Minute }) {
+			c.work(code)
+			s = c.readStatement(code)
+		}
 		waiting := slices.ContainsFunc(c.readAll(code), func(l client.AuditLine) bool {
 			return l.Day != nil && l.Day.Deposit != nil && l.Day.Deposit.Settlement == s.Month
 		})

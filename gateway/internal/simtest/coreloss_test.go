@@ -276,6 +276,10 @@ func (l *coreLoss) clearAlarms() error {
 	r.table.isLenient.Store(true)
 	defer r.table.isLenient.Store(false)
 	for _, a := range r.core.Accounts() {
+		// These people pay no bills. If they were briefly insured, the daily check would rightly ask its operators again.
+		if _, isTerminated := r.terminated.Load(a.Person.Number); isTerminated {
+			continue
+		}
 		r.core.AddPerson(a.Person, adapters.Account{Scheme: a.Account.Scheme, Status: adapters.StatusNormal})
 		defer r.core.AddPerson(a.Person, adapters.Account{Scheme: a.Account.Scheme, Status: a.Account.Status})
 		if a.Account.Scheme == adapters.SchemeEmployee {

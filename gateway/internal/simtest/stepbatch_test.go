@@ -50,6 +50,9 @@ func (s *swarm) terminateMany() error {
 	if err := s.eventually(func() error { return s.checkIndexed(patients, len(payers)) }); err != nil {
 		return err
 	}
+	for _, c := range people {
+		r.terminated.Store(corePerson(c.Person).Number, true)
+	}
 	if err := cmp.Or(s.setStatuses(people, adapters.StatusTerminated), s.skipTo(time.Now().Add(24*time.Hour))); err != nil {
 		return err
 	}

@@ -88,6 +88,7 @@ type region struct {
 	plainCore  bool                 // its core system has neither a list of open holds nor a fence
 	// hasLostData is set when its core system has been restored from a backup.
 	hasLostData atomic.Bool
+	terminated  sync.Map // the numbers of the people whom terminateMany has chosen
 	// coreLateMax replaces the constant if it is set.
 	coreLateMax time.Duration
 	liar        atomic.Pointer[liar] // changes the parcels that it publishes
