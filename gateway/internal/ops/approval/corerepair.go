@@ -38,6 +38,8 @@ func (r Reader) summarizeRepair(c *ledger.RepairCore) *admin.ActSummary {
 		all.Count += kind.sum.Count
 		all.Amount += kind.sum.Amount
 	}
+	addFact(s, "Net debit of the accounts: ¥%s. The repair also repeats what is lost after this comparison.",
+		"账户净扣款：¥%s。本次比对之后丢失的资金变动，修复时也会重做。", c.Captures.Amount-c.Refunds.Amount)
 	s.Count, s.Sum = all.Count, all.Amount.String()
 	s.Title = say("%s (count %d, sum ¥%s)", "%s（%d 笔，合计 ¥%s）", s.Title, s.Count, s.Sum)
 	for _, m := range c.Examples {
