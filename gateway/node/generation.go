@@ -44,8 +44,8 @@ func (n *Node) openGenerations() error {
 		FreshStart: func() bool { return n.isToday(n.cfg.FreshStart) },
 		NewCore:    func() bool { return n.isToday(n.cfg.NewCore) },
 		HeardAll:   n.hasHeardAllPeers,
-		IsMissing: func(ctx context.Context, mark ledger.CoreMark) (bool, error) {
-			return n.exchange.Repairer().IsMissing(ctx, mark) // The exchange is made later.
+		FindMissing: func(ctx context.Context, mark ledger.CoreMark) (ledger.CoreMark, error) {
+			return n.exchange.Repairer().FindMissing(ctx, mark) // The exchange is made later.
 		},
 	})
 	if core, ok := n.deps.Core.(adapters.Fenced); ok {

@@ -11,8 +11,17 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// IsMissing reports whether the core system lacks the one write of a mark.
-func (r *Repairer) IsMissing(ctx context.Context, m ledger.CoreMark) (bool, error) {
+// FindMissing returns the zero value if the core system has the one write of a mark. Otherwise it returns the mark for
+// a stop, which includes what this node knows about amounts, so that the next leader agrees.
+func (r *Repairer) FindMissing(ctx context.Context, m ledger.CoreMark) (ledger.CoreMark, error) {
+	m.NeedsAmount = m.NeedsAmount || m.Placed != "" && r.KeepsAmounts.Load()
+	if isMissing, err := r.isMissing(ctx, m); !isMissing || err != nil {
+		return ledger.CoreMark{}, err
+	}
+	return m, nil
+}
+
+func (r *Repairer) isMissing(ctx context.Context, m ledger.CoreMark) (bool, error) {
 	switch {
 	case m.Premium != "":
 		p, err := r.findLostPremium(ctx, m.Premium)

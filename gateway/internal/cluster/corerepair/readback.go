@@ -201,10 +201,10 @@ func (b *ReadBack) readAll(ctx context.Context, loss ledger.CoreLoss, writes []l
 func (b *ReadBack) isPresent(ctx context.Context, loss ledger.CoreLoss, m ledger.CoreMark) bool {
 	ctx, cancel := context.WithTimeout(ctx, b.CoreCall)
 	defer cancel()
-	m.NeedsAmount = m.Placed != "" && b.KeepsAmounts.Load() // A stop stores this, so that the next leader agrees.
-	isMissing, err := b.IsMissing(ctx, m)
+	lacks, err := b.FindMissing(ctx, m)
+	isMissing := lacks != ledger.CoreMark{}
 	if isMissing && !loss.IsRepairing() {
-		_, err = leader.Propose(ctx, b.Log, &ledger.MarkCore{Lacks: &m, Revision: loss.Revision})
+		_, err = leader.Propose(ctx, b.Log, &ledger.MarkCore{Lacks: &lacks, Revision: loss.Revision})
 	}
 	if err != nil {
 		b.Logger.DebugContext(ctx, "failed to read a write back; retrying", slog.String("error", err.Error()))

@@ -43,8 +43,8 @@ type Deps struct {
 	FreshStart func() bool
 	// NewCore reports whether operators have declared that the core system deliberately lacks the earlier holds.
 	NewCore func() bool
-	// IsMissing reports whether the core system lacks the write of a mark. It is needed only with a core system.
-	IsMissing func(ctx context.Context, mark ledger.CoreMark) (bool, error)
+	// FindMissing returns the mark for a stop if the core system lacks a write. It is needed only with a core system.
+	FindMissing func(ctx context.Context, mark ledger.CoreMark) (ledger.CoreMark, error)
 	// PeerWait is how long a new region listens to its peers before it serves, unless HeardAll reports true earlier.
 	PeerWait time.Duration
 	HeardAll func() bool

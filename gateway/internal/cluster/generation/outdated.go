@@ -96,21 +96,21 @@ func (k *Keeper) findLoss(ctx context.Context, e *expectation) (ledger.CoreMark,
 	placed, ended := e.listMarks()
 	// The first missing mark is stored. A capture comes early, because no delayed release can satisfy it.
 	marks := []ledger.CoreMark{e.loss.Lacks, passed.capture, ended, placed, passed.ended, passed.placed}
-	isMissing := make([]bool, len(marks))
+	missing := make([]ledger.CoreMark, len(marks))
 	var calls errgroup.Group
 	for i, mark := range marks {
 		if slices.Index(marks, mark) == i && mark != (ledger.CoreMark{}) {
 			calls.Go(func() error {
 				var err error
-				isMissing[i], err = k.IsMissing(ctx, mark)
+				missing[i], err = k.FindMissing(ctx, mark)
 				return err
 			})
 		}
 	}
-	if err := calls.Wait(); err != nil || !slices.Contains(isMissing, true) {
+	if err := calls.Wait(); err != nil {
 		return ledger.CoreMark{}, err
 	}
-	return marks[slices.Index(isMissing, true)], nil
+	return cmp.Or(missing...), nil
 }
 
 // storeLoss writes a loss to the log, so that the next leader stops too. An empty mark ends the stop.

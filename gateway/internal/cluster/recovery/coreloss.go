@@ -54,7 +54,7 @@ func (r *Rebuilder) continueWithLoss(
 // findCoreLoss stops the accounts if the core system lacks a movement that this region has reported to a peer.
 func (r *Rebuilder) findCoreLoss(ctx context.Context, found *facts) error {
 	in := r.Ledger.InForce()
-	canRepair := r.IsMissing != nil && corerepair.IsPossible(r.Core) && in.Format >= ledger.FormatResults
+	canRepair := r.FindMissing != nil && corerepair.IsPossible(r.Core) && in.Format >= ledger.FormatResults
 	if !canRepair || in.CoreLoss.LeavesToRepair() {
 		return nil
 	}
@@ -67,10 +67,10 @@ func (r *Rebuilder) findCoreLoss(ctx context.Context, found *facts) error {
 	loss, err := r.admitCore(ctx)
 	for i := 0; i < len(marks) && err == nil && !loss.IsRecovering; i++ {
 		within, cancel := context.WithTimeout(ctx, r.CoreCall)
-		var isMissing bool
-		isMissing, err = r.IsMissing(within, marks[i])
-		if cancel(); isMissing {
-			loss, err = r.continueWithLoss(ctx, loss, marks[i])
+		var lacks ledger.CoreMark
+		lacks, err = r.FindMissing(within, marks[i])
+		if cancel(); lacks != (ledger.CoreMark{}) {
+			loss, err = r.continueWithLoss(ctx, loss, lacks)
 		}
 	}
 	return err
@@ -109,7 +109,7 @@ func (f *facts) listUnseen(v ledger.View, excused time.Time) ([]ledger.CoreMark,
 
 // markNewest marks the core system's last writes, because the region may make no newer one before they are lost.
 func (c *coreReading) markNewest(ctx context.Context) error {
-	if c.IsMissing == nil || c.Ledger.InForce().Format < ledger.FormatResults {
+	if c.FindMissing == nil || c.Ledger.InForce().Format < ledger.FormatResults {
 		return nil
 	}
 	var refs []string

@@ -53,8 +53,8 @@ type Rebuilder struct {
 	Core   adapters.Core // nil with a Book
 	// CheckCore returns an error if Core is not the system that has the region's holds.
 	CheckCore func(ctx context.Context) error
-	// IsMissing reports whether Core lacks the write of a mark. Without it, the recovery looks for no loss.
-	IsMissing func(ctx context.Context, mark ledger.CoreMark) (bool, error)
+	// FindMissing returns the mark for a stop if Core lacks a write. Without it, the recovery looks for no loss.
+	FindMissing func(ctx context.Context, mark ledger.CoreMark) (ledger.CoreMark, error)
 	// FindAccount looks up a stored identity in Core.
 	FindAccount func(ctx context.Context, sealed []byte) (ledger.Facts, error)
 	// Archives has the messages that have left the state.

@@ -41,7 +41,7 @@ func (s *Exchange) makeRebuilder() *recovery.Rebuilder {
 		Archives: s.Archives, CheckCore: s.CheckCore, FindAccount: s.findAccount, CoreCalls: s.CoreCalls,
 	}
 	if s.watchesCore {
-		r.IsMissing = s.Repairer().IsMissing
+		r.FindMissing = s.Repairer().FindMissing
 	}
 	return r
 }

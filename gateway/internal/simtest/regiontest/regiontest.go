@@ -428,8 +428,8 @@ func (f *Federation) makeKeeper(r *Region, n *Node) (func(context.Context) error
 	n.keeper = generation.New(generation.Deps{
 		Log: n.Log, Ledger: n.Ledger, Places: []generation.Place{generation.CorePlace(core)}, Logger: n.Logger(),
 		NewCore: func() bool { return false },
-		IsMissing: func(ctx context.Context, mark ledger.CoreMark) (bool, error) {
-			return n.Exchange.Repairer().IsMissing(ctx, mark)
+		FindMissing: func(ctx context.Context, mark ledger.CoreMark) (ledger.CoreMark, error) {
+			return n.Exchange.Repairer().FindMissing(ctx, mark)
 		},
 	})
 	return n.keeper.CheckCore, n.keeper.DoubtCore
