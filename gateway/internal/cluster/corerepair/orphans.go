@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/hold"
@@ -39,7 +40,6 @@ func (l patientLister) OpenHolds(ctx context.Context, cursor string) ([]adapters
 	return page, next, err
 }
 
-// listOrphans dates each release by the last recovery, which has made it or found it done.
 func (r *Repairer) listOrphans(ctx context.Context, job *leader.Job) ([]task, error) {
 	in := r.Ledger.InForce()
 	if in.History.Began.IsZero() {
@@ -54,7 +54,7 @@ func (r *Repairer) listOrphans(ctx context.Context, job *leader.Job) ([]task, er
 					return unread
 				}
 				if isLost {
-					orphans = append(orphans, task{id: h.Ref, at: ledger.Latest(h.At, in.History.Began)})
+					orphans = append(orphans, task{id: h.Ref, at: dateOrphan(in, h.At)})
 				}
 			}
 			return nil
@@ -62,6 +62,15 @@ func (r *Repairer) listOrphans(ctx context.Context, job *leader.Job) ([]task, er
 		return cmp.Or(failed, job.Yield(ctx, 0))
 	})
 	return orphans, err
+}
+
+// dateOrphan dates a release by the last recovery, which has made it or found it done. If the hold is older than the
+// last accepted loss, so is the recovery that has lost its wallet.
+func dateOrphan(in ledger.InForce, placed time.Time) time.Time {
+	if accepted := in.CoreLoss.Accepted; placed.Before(accepted) && accepted.Before(in.History.Began) {
+		return accepted
+	}
+	return ledger.Latest(placed, in.History.Began)
 }
 
 // isOrphan leaves out a hold whose release the log is still retrying.

@@ -103,7 +103,7 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 			return err
 		}
 	}
-	if err = c.readShortfalls(ctx); err != nil {
+	if err = cmp.Or(c.readShortfalls(ctx), c.reportLostAcceptances(ctx)); err != nil {
 		return err
 	}
 	if err = c.releaseOrphans(ctx); err != nil {
@@ -390,12 +390,7 @@ func (c *coreReading) addCoverHold(grantID string, number int, status adapters.H
 	if cover == nil {
 		c.orphans = append(c.orphans, ledger.FormatReserveRef(grantID, number))
 	}
-	isOpen := status.State == adapters.HoldOpen
-	if isOpen {
-		if isOpen, err = c.mayAdopt(cover, grantID, number); err != nil {
-			return err
-		}
-	}
+	isOpen := status.State == adapters.HoldOpen && !c.isAccepted(cover, grantID, number)
 	if cover == nil && isOpen {
 		c.unreleased[grantID] = append(c.unreleased[grantID], h)
 	}
@@ -408,19 +403,6 @@ func (c *coreReading) addCoverHold(grantID string, number int, status adapters.H
 		slices.SortFunc(f.Open, func(a, b ledger.CoverHold) int { return a.Number - b.Number })
 	}
 	return nil
-}
-
-// mayAdopt reports false for an open backing hold whose money the agency may have credited by hand, after operators
-// accepted the loss of its release. cover is nil if the wallet is lost.
-func (c *coreReading) mayAdopt(cover *ledger.Cover, grantID string, number int) (bool, error) {
-	accepted := c.Ledger.InForce().CoreLoss.Accepted
-	if cover != nil || accepted.IsZero() {
-		return cover == nil || !cover.HadEndedAt(accepted, number), nil
-	}
-	return leader.ReadOwnState(c.Log, c.Ledger, func(v ledger.View) (bool, error) {
-		alarm, err := v.Alarm(ledger.AlarmHoldForgotten, ledger.FormatReserveRef(grantID, number))
-		return alarm == nil || alarm.IsOpen() || alarm.By == ledger.ByGateway, err
-	})
 }
 
 // releaseOrphans releases the backing holds of lost wallets, because no payment can draw from them. The ledger repeats
