@@ -14,7 +14,9 @@ import (
 // FindMissing returns the zero value if the core system has the one write of a mark. Otherwise it returns the mark for
 // a stop, which includes what this node knows about amounts, so that the next leader agrees.
 func (r *Repairer) FindMissing(ctx context.Context, m ledger.CoreMark) (ledger.CoreMark, error) {
-	m.NeedsAmount = m.NeedsAmount || m.Placed != "" && r.KeepsAmounts.Load()
+	if m.Placed != "" && r.KeepsAmounts.Load() && r.Ledger.InForce().Format >= ledger.FormatResults {
+		m.NeedsAmount = true
+	}
 	if isMissing, err := r.isMissing(ctx, m); !isMissing || err != nil {
 		return ledger.CoreMark{}, err
 	}

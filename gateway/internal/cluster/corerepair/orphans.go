@@ -64,11 +64,16 @@ func (r *Repairer) listOrphans(ctx context.Context, job *leader.Job) ([]task, er
 	return orphans, err
 }
 
-// dateOrphan dates a release by the last recovery, which has made it or found it done. If the hold is older than the
-// last accepted loss, so is the recovery that has lost its wallet.
+// IsOrphanAccepted reports whether the last accepted loss may include the release of a lost wallet's backing hold. If
+// the hold is older than that loss, so is the recovery that has lost its wallet and released it.
+func IsOrphanAccepted(in ledger.InForce, placed time.Time) bool {
+	return placed.Before(in.CoreLoss.Accepted) && in.CoreLoss.Accepted.Before(in.History.Began)
+}
+
+// dateOrphan otherwise dates a release by the last recovery, which has made it or found it done.
 func dateOrphan(in ledger.InForce, placed time.Time) time.Time {
-	if accepted := in.CoreLoss.Accepted; placed.Before(accepted) && accepted.Before(in.History.Began) {
-		return accepted
+	if IsOrphanAccepted(in, placed) {
+		return in.CoreLoss.Accepted
 	}
 	return ledger.Latest(placed, in.History.Began)
 }

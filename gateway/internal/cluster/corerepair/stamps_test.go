@@ -88,7 +88,7 @@ func TestRecoveryKeepsAnAcceptedLossWithAnOpenAlarm(t *testing.T) {
 	})
 }
 
-// TestRepairAsksForNoSecondCreditOfALostWallet: a later recovery does not make the accepted loss a new one.
+// TestRepairAsksForNoSecondCreditOfALostWallet: a later recovery does not renew the accepted loss.
 func TestRepairAsksForNoSecondCreditOfALostWallet(t *testing.T) {
 	t.Parallel()
 	for _, isRecovered := range []bool{false, true} {

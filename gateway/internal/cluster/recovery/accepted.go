@@ -7,23 +7,24 @@ import (
 	"context"
 
 	"gongji/adapters"
+	"gongji/gateway/internal/cluster/corerepair"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/lists"
 )
 
 // isAccepted reports whether the recovery must leave an open backing hold alone. cover is nil if the wallet is lost.
-// Unless its hold was placed in this interval, an earlier recovery has already released it.
 func (c *coreReading) isAccepted(cover *ledger.Cover, grantID string, number int) bool {
-	accepted := c.Ledger.InForce().CoreLoss.Accepted
+	in := c.Ledger.InForce()
 	if cover != nil {
-		return cover.HadEndedAt(accepted, number)
+		return cover.HadEndedAt(in.CoreLoss.Accepted, number)
 	}
-	return !accepted.IsZero() && c.refs[ledger.FormatReserveRef(grantID, number)].placed.IsZero()
+	// A hold from before the entries that were read has no time.
+	return corerepair.IsOrphanAccepted(in, c.refs[ledger.FormatReserveRef(grantID, number)].placed)
 }
 
-// reportLostAcceptances is for a backup from before an accepted loss, which it cannot know. If the core system has lost
-// one of a wallet's later backing holds, each of the backup's that is still open gets an alarm.
+// reportLostAcceptances is for a backup from before an accepted loss, which it cannot know. If the core system may have
+// lost one of a wallet's later backing holds, each of the backup's that is still open gets an alarm.
 func (c *coreReading) reportLostAcceptances(ctx context.Context) error {
 	if !c.Core.Capabilities().RemembersRefusals {
 		return nil
@@ -55,26 +56,27 @@ func (c *coreReading) reportOldHolds(ctx context.Context, cover *ledger.Cover) e
 	return err
 }
 
-// hasGap reports whether the core system has neither placed nor rejected a reference of the lost interval, although it
-// has placed a later one. It ignores the references that another recovery has skipped.
+// hasGap reports whether the core system has released a reference of the lost interval without an entry that places
+// it. It ignores the references that another recovery has skipped.
 func (c *coreReading) hasGap(ctx context.Context, cover *ledger.Cover) (bool, error) {
-	isPlaced, newest := map[int]bool{}, 0
+	newest := 0
 	for _, h := range c.placed[cover.GrantID] {
-		if isPlaced[h.Number] = true; h.Number <= cover.Number+ledger.CoverNumberSkip {
+		if h.Number <= cover.Number+ledger.CoverNumberSkip {
 			newest = max(newest, h.Number)
 		}
 	}
 	for number := cover.Number + 1; number < newest; number++ {
-		if isPlaced[number] {
+		ref := ledger.FormatReserveRef(cover.GrantID, number)
+		if c.refs[ref] != nil {
 			continue
 		}
 		var found adapters.Hold
 		err := c.callCore(ctx, func(ctx context.Context) error {
 			var failed error
-			found, failed = c.Core.Status(ctx, ledger.FormatReserveRef(cover.GrantID, number))
+			found, failed = c.Core.Status(ctx, ref)
 			return failed
 		})
-		if err != nil || found.Held == 0 && found.State != adapters.HoldRefused {
+		if err != nil || found.State == adapters.HoldReleased && found.Held == 0 {
 			return err == nil, err
 		}
 	}
