@@ -64,10 +64,12 @@ func (r *Repairer) listOrphans(ctx context.Context, job *leader.Job) ([]task, er
 	return orphans, err
 }
 
-// IsOrphanAccepted reports whether the last accepted loss may include the release of a lost wallet's backing hold. If
-// the hold is older than that loss, so is the recovery that has lost its wallet and released it.
+// IsOrphanAccepted reports whether an accepted loss may include the release of a lost wallet's backing hold. That is so
+// for every older hold, unless the recovery in which new_core was used has lost the wallet itself.
 func IsOrphanAccepted(in ledger.InForce, placed time.Time) bool {
-	return placed.Before(in.CoreLoss.Accepted) && in.CoreLoss.Accepted.Before(in.History.Began)
+	accepted := in.CoreLoss.Accepted
+	isLostSince := !accepted.Before(in.History.Began) && !placed.Before(in.History.LostFrom)
+	return placed.Before(accepted) && !isLostSince
 }
 
 // dateOrphan otherwise dates a release by the last recovery, which has made it or found it done.

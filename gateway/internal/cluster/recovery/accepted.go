@@ -67,7 +67,7 @@ func (c *coreReading) hasGap(ctx context.Context, cover *ledger.Cover) (bool, er
 	}
 	for number := cover.Number + 1; number < newest; number++ {
 		ref := ledger.FormatReserveRef(cover.GrantID, number)
-		if c.refs[ref] != nil {
+		if clues := c.refs[ref]; clues != nil && !clues.placed.IsZero() {
 			continue
 		}
 		var found adapters.Hold
