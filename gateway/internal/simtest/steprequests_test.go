@@ -3,6 +3,7 @@ package simtest_test
 // This file sends the platforms' requests, and keeps them for retries.
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,6 +27,7 @@ type request struct {
 
 	firstSent time.Time
 	lastSent  time.Time
+	idUsed    time.Time // when an earlier call may have used its request ID, or zero
 	isOpen    bool // it has no final response, and will be sent again
 	mayBeDone bool // an attempt succeeded, or its outcome is unknown
 	mayBeLost bool // it was sent in an interval that a restore has lost
@@ -77,7 +79,7 @@ func (s *swarm) newDice() *rand.Rand { return rand.New(rand.NewPCG(s.dice.Uint64
 // or if the bill was paid in cash before a restore. The lost end of a grant is safe to repeat at any age.
 func (s *swarm) resend(r *request) error {
 	isLostEnd := r.mayBeLost && (strings.HasSuffix(r.path, "/renounce") || strings.Contains(r.path, "request_id=revoke"))
-	if currentDay() >= date.Of(r.firstSent).AddDays(ledger.RequestDays-1) && !isLostEnd {
+	if currentDay() >= date.Of(cmp.Or(r.idUsed, r.firstSent)).AddDays(ledger.RequestDays-1) && !isLostEnd {
 		r.isOpen = false
 		return errNoEffect
 	}

@@ -57,7 +57,7 @@ func (s *swarm) newStoredCall(q *storedRequest, call string, note func(*client.B
 			note(result)
 		}
 	})
-	r.once = b.platform
+	r.once, r.idUsed = b.platform, b.created
 	r.mayBeDone = true // Even an error without an effect means "pending" to a cashier.
 	return r
 }
@@ -152,7 +152,7 @@ func (s *swarm) continueBill(q *storedRequest) error {
 		err = s.reverse(q)
 	case q.reversed.Final && s.oneIn(2):
 		late := s.newBillRequest(b, "", q.form)
-		late.once = b.platform
+		late.once, late.idUsed = b.platform, b.created
 		err = s.sendPrepared(late)
 	}
 	if err = errors.Join(allowNoEffect(err), allowNoEffect(s.settle(q))); err != nil || s.oneIn(2) {
