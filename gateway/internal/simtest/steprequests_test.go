@@ -28,9 +28,9 @@ type request struct {
 	firstSent time.Time
 	lastSent  time.Time
 	idUsed    time.Time // when an earlier call may have used its request ID, or zero
-	isOpen    bool // it has no final response, and will be sent again
-	mayBeDone bool // an attempt succeeded, or its outcome is unknown
-	mayBeLost bool // it was sent in an interval that a restore has lost
+	isOpen    bool      // it has no final response, and will be sent again
+	mayBeDone bool      // an attempt succeeded, or its outcome is unknown
+	mayBeLost bool      // it was sent in an interval that a restore has lost
 
 	declinedAs string // the ID of the declined payment that it has created, if a retry could capture that payment
 
