@@ -136,14 +136,18 @@ func (b *regionBooks) checkWalletSum(g *client.AuditGrant, holds []*client.Audit
 }
 
 // sumLateRefunds returns the least and the most that refunds have returned directly to the account, because the wallet
-// had ended. The two differ if the order is unknown: within one log entry, or if a recovery has rebuilt the end.
+// had ended. The two differ if the order is unknown: within one log entry, or if a recovery has rebuilt the end. A
+// wallet that expires at midnight also takes refunds until the leader has closed it, and the audit lacks that time.
 func (b *regionBooks) sumLateRefunds(g *client.AuditGrant, holds []*client.AuditHold) (int64, int64) {
 	var least, most int64
+	hasExpired := formatDay(g.EndedAt.Add(-time.Nanosecond)) != formatDay(g.EndedAt)
 	for _, h := range holds {
 		for _, r := range h.Returns {
 			switch {
 			case r.State != refundDone || r.Suspense:
 			case r.EndedAt.Equal(g.EndedAt) || b.isAfterLoss(r.EndedAt) && b.isAfterLoss(g.EndedAt):
+				most += r.Amount
+			case r.EndedAt.After(g.EndedAt) && hasExpired:
 				most += r.Amount
 			case r.EndedAt.After(g.EndedAt):
 				least, most = least+r.Amount, most+r.Amount

@@ -31,6 +31,14 @@ func (w *walletParts) revoke(returned *int64) {
 	w.grant.Status, w.grant.EndedAt, w.grant.Reserve, w.grant.Returned = "revoked", afterNoon(8), 0, returned
 }
 
+// expireAfterRefund lets the wallet's last day end before a refund, and the leader close the wallet after it.
+func (w *walletParts) expireAfterRefund(returned int64) {
+	const beijing = 8 * time.Hour
+	w.revoke(&returned)
+	w.grant.Status, w.grant.EndedAt = "ended", noon.Add(beijing).Truncate(24*time.Hour).Add(-beijing)
+	w.refund(afterNoon(6), false)
+}
+
 func (w *walletParts) lose(h *client.AuditHold) {
 	lost := &client.AuditRecovery{LostFrom: h.CheckedAt, LostUntil: h.CheckedAt}
 	w.world.lines[home] = slices.Insert(w.world.lines[home], 1, client.AuditLine{Recovery: lost})
@@ -74,6 +82,8 @@ func TestWalletMoneyIsAccountedFor(t *testing.T) {
 		{"revoked by an earlier release", ok, func(w w) { w.revoke(nil) }},
 		{"overspent in an earlier release", sum, func(w w) { w.revoke(nil); w.grant.ToppedUp = 14999 }},
 		{"refund after the end", ok, func(w w) { w.revoke(new(int64(5000))); w.refund(afterNoon(9), false) }},
+		{"refund before the expiry is applied", ok, func(w w) { w.expireAfterRefund(9000) }},
+		{"refund at the expiry is returned twice", sum, func(w w) { w.expireAfterRefund(13000) }},
 		{"refund lost before the end", sum, func(w w) { w.revoke(new(int64(5000))); w.refund(afterNoon(6), false) }},
 		{"retried and failed top-ups", ok, func(w w) { w.topUp("a", "done"); w.topUp("a", "done"); w.topUp("b", "failed") }},
 		{"a top-up is missing", "reported as done", func(w w) { w.topUp("a", "done"); w.topUp("b", "done") }},
