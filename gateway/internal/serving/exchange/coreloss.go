@@ -113,7 +113,7 @@ func (t *term) askRefund(ctx context.Context, h *ledger.HoldRecord, r *ledger.Re
 		return nil, err
 	}
 	if found.Captured >= h.Captured.Fen() {
-		return t.callForReturn(ctx, r, 0)
+		return t.refundCaptured(ctx, h, r)
 	}
 	lack, err := leader.FindInOwnState(t.s.Log, t.s.Ledger, ledger.View.CoreLack, h.ID)
 	switch {
@@ -137,6 +137,28 @@ func (t *term) askRefund(ctx context.Context, h *ledger.HoldRecord, r *ledger.Re
 	}
 	alarm := &ledger.RaiseAlarm{What: ledger.AlarmCoreLacks, ID: h.ID, Amount: gap.Amount()}
 	return nil, cmp.Or(t.propose(ctx, alarm), errAwaitsRepair)
+}
+
+// refundCaptured makes the call for a capture that the core system has just shown. If that system then denies the
+// capture, it may have lost it during the call, and the refund waits. A remembered rejection outlasts the repair, so
+// the refund then becomes a suspense item, which is returned under a new reference.
+func (t *term) refundCaptured(ctx context.Context, h *ledger.HoldRecord, r *ledger.ReturnRecord) (state.Command, error) {
+	result, err := t.callForReturn(ctx, r, 0)
+	if err != nil || result.Call != refund.CallRefund {
+		return result, err
+	}
+	if reason := adapters.Reason(result.Refused); reason != adapters.ReasonNotHeld && reason != adapters.ReasonAbove {
+		return result, nil
+	}
+	found, err := t.s.Core.Status(ctx, h.ID)
+	if err != nil || found.Captured < h.Captured.Fen() {
+		return nil, adapters.ErrUnknown
+	}
+	wasRepaired := len(t.s.Ledger.InForce().CoreLoss.Repairs) > 0
+	if wasRepaired && found.Captured-found.Refunded >= r.Amount.Fen() {
+		result.Refused = string(adapters.ReasonClosed)
+	}
+	return result, nil
 }
 
 // offsetRefund cancels a refund against the debit that a repair could not repeat, and credits only the rest. The
