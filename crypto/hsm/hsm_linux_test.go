@@ -192,6 +192,23 @@ func TestLockOut(t *testing.T) {
 	}
 }
 
+// TestSlowFirstLogin: the session ends while the client derives the PIN's keys, as it does after a login's time limit.
+func TestSlowFirstLogin(t *testing.T) {
+	t.Parallel()
+	o := clientOptions(startModule(t, shortDir(t), keyfile.NewMemory(emm.New()), time.Now).socket)
+	var session net.Conn
+	o.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		var err error
+		session, err = (&net.Dialer{}).DialContext(ctx, network, addr)
+		return session, err
+	}
+	o.ReadPIN = map[hsm.Role]func() []byte{hsm.RoleUser: func() []byte {
+		_ = session.Close()
+		return []byte(userPIN)
+	}}
+	openClient(t, o)
+}
+
 // TestAway: a module that stops is told apart from every other failure, is not asked again at once, and is found again
 // when it is back, also by sessions that it had before.
 func TestAway(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -15,7 +16,24 @@ import (
 )
 
 // connect opens a session and logs in. Errors: crypto.ErrAway; crypto.ErrAccess with ErrPIN or ErrLocked.
+//
+// On a busy machine, deriving the PIN's keys can outlast the time for a login. They are kept, so a second try is quick.
 func (p *pool) connect() (*link, error) {
+	known := p.readProofs()
+	l, err := p.dial()
+	if errors.Is(err, crypto.ErrAway) && p.readProofs() != known {
+		return p.dial()
+	}
+	return l, err
+}
+
+func (p *pool) readProofs() *proofs {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.proofs
+}
+
+func (p *pool) dial() (*link, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), dialWithin)
 	defer cancel()
 	c, err := p.options.Dial(ctx, "unix", p.options.Socket)
