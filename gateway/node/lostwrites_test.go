@@ -263,11 +263,28 @@ func newLocalBill(h *household) client.PaymentRequest {
 	return bill
 }
 
-// hold holds 300.00.
+// hold holds 300.00. Like a cashier, it tries again if a busy core system has not responded in time.
 func (c *lossCase) hold() client.Payment {
-	p, err := c.bj.CreatePayment(c.t.Context(), newLocalBill(&c.household))
-	c.p.f.require(err)
-	awaitPaymentStatus(c.t, c.p, p.PaymentID, client.PaymentHeld)
+	var p client.Payment
+	c.await("the payment is held", func() error {
+		var err error
+		if p.PaymentID == "" || p.Status == client.PaymentDeclined {
+			p, err = c.bj.CreatePayment(c.t.Context(), newLocalBill(&c.household))
+		} else {
+			p, err = c.bj.Payment(c.t.Context(), p.PaymentID)
+		}
+		c.p.f.require(err)
+		if p.Status == client.PaymentHeld {
+			return nil
+		}
+		for _, d := range p.Declines {
+			if d.Code != "core_unavailable" && d.Code != "region_unreachable" {
+				c.t.Fatalf("the payment is declined: %+v", p)
+			}
+		}
+		c.t.Logf("the payment is %s: %+v", p.Status, p.Declines)
+		return fmt.Errorf("%+v", p)
+	})
 	c.want.payer -= 300_00
 	return p
 }
