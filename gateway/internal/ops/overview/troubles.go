@@ -128,8 +128,8 @@ var troubles = []admin.Trouble{
 		Manual: "alerts/core-away.md",
 		Title:  say("The core system cannot debit accounts", "核心系统无法扣款"),
 		Means:  say("This region's accounts cannot be used. Captures and refunds are delayed.", "本区参保人的账户无法使用；扣款和退费等待中。"),
-		Do: say("Restore the core system or the network connection to it. Delayed work then continues automatically.",
-			"恢复核心系统或其网络，等待中的业务会自动继续。"),
+		Do: say("Fix the cause shown, or wait for a running repair. Delayed work then continues automatically.",
+			"排除所示原因，或等待正在进行的修复结束；等待中的业务随后会自动继续。"),
 		Command: "gateway check --config FILE",
 	},
 	{

@@ -46,8 +46,8 @@ var causes = map[string]cause{
 	},
 	"core_silent": {
 		admin.OwnerCore, "核心系统尚未响应。", "The core system has not responded.",
-		"检查核心系统，并确认该账户仍然存在；网关会自动重试。",
-		"Check the core system, and that it still has the account. The gateway retries automatically.",
+		"用 gateway status 检查核心系统，并确认该账户仍然存在；网关会自动重试。",
+		"Check the core system with gateway status, and that it still has the account. The gateway retries automatically.",
 	},
 	"home_silent": {
 		admin.OwnerOperators, "就医地尚未收到共济人参保地的响应。", "The visit region has not received a response from the payer's region.",
