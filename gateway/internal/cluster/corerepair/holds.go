@@ -232,12 +232,29 @@ func (r *run) repeatRefunds(ctx context.Context, e *expected) error {
 		failed = r.move(noted, c.ref, func(ctx context.Context) error {
 			return Refund(ctx, r.Core, adapters.Call{Ref: c.ref}, e.ID, c.refund.Amount)
 		})
-		if adapters.ReasonOf(failed) == adapters.ReasonClosed && !c.refund.InSuspense() {
+		isOwed := adapters.ReasonOf(failed) == adapters.ReasonClosed
+		if DeniesCapture(adapters.ReasonOf(failed)) { // The core system may remember a rejection from the time of the loss.
+			if found, err = r.awaitStatus(ctx, e.ID); err != nil {
+				return err
+			}
+			isOwed = CanRefund(found, c.refund.Amount)
+		}
+		if isOwed && !c.refund.InSuspense() {
 			e.credited -= c.refund.Amount
 			r.note(func(report *ledger.ReportRepair) { report.Closed = append(report.Closed, c.refund.Key()) })
 		}
 	}
 	return nil
+}
+
+// DeniesCapture reports whether a refund was rejected because too little is captured.
+func DeniesCapture(reason adapters.Reason) bool {
+	return reason == adapters.ReasonNotHeld || reason == adapters.ReasonAbove
+}
+
+// CanRefund reports whether enough of a hold's capture is left for a refund.
+func CanRefund(found adapters.Hold, amount money.Amount) bool {
+	return found.Captured-found.Refunded >= amount.Fen()
 }
 
 // Refund returns a rejection only if no delayed call with the same reference can succeed.

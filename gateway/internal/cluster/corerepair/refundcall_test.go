@@ -29,14 +29,35 @@ func TestLossDuringARefundCall(t *testing.T) {
 				t.Parallel()
 				claims := adapters.Capabilities{NativeHolds: true, RemembersRefusals: remembers, ReleaseIsFinal: true}
 				withCore(t, claims, func(c *faultyCore) adapters.Core { return refundingCore{c} }, func(w *world) {
-					w.loseCaptureUnderRefund(keepsHold)
+					id := w.loseCaptureUnderRefund(keepsHold)
+					w.repair(time.Time{})
+					w.wantRefundCredited(id)
 				})
 			})
 		}
 	}
 }
 
-func (w *world) loseCaptureUnderRefund(keepsHold bool) {
+// TestSecondRepairAfterALossDuringARefundCall: the first repair cannot debit the account, so the rejected refund
+// reduces the debt. The second repair takes the whole debit, and the core system still remembers its rejection.
+func TestSecondRepairAfterALossDuringARefundCall(t *testing.T) {
+	t.Parallel()
+	claims := adapters.Capabilities{NativeHolds: true, RemembersRefusals: true, ReleaseIsFinal: true}
+	withCore(t, claims, func(c *faultyCore) adapters.Core { return refundingCore{c} }, func(w *world) {
+		id := w.loseCaptureUnderRefund(false)
+		w.setStatus(w.payers[0], adapters.StatusSuspended)
+		w.repair(time.Time{})
+		if passTime(10 * time.Minute); len(w.alarms(ledger.AlarmCoreLacks)) != 1 {
+			t.Fatalf("the first repair leaves the alarms %v", w.listAlarms())
+		}
+		w.setStatus(w.payers[0], adapters.StatusNormal)
+		w.repair(time.Time{})
+		w.wantRefundCredited(id)
+	})
+}
+
+// loseCaptureUnderRefund returns the ID of a payment of 400.00, of which 100.00 are being refunded.
+func (w *world) loseCaptureUnderRefund(keepsHold bool) string {
 	backup, _ := w.backUp()
 	id := w.hold(0, 400_00)
 	if keepsHold {
@@ -53,7 +74,11 @@ func (w *world) loseCaptureUnderRefund(keepsHold bool) {
 	if passTime(time.Minute); !w.isStopped() {
 		w.t.Fatal("the loss is not noticed")
 	}
-	w.repair(time.Time{})
+	return id
+}
+
+// wantRefundCredited returns the refund first if it has become a suspense item.
+func (w *world) wantRefundCredited(id string) {
 	passTime(10 * time.Minute)
 	if got := w.readPayment(id).Legs[0].Refunded; got != "100.00" {
 		w.t.Fatalf("the platform is told that %s are refunded; the alarms are %v", got, w.listAlarms())

@@ -144,18 +144,15 @@ func (t *term) askRefund(ctx context.Context, h *ledger.HoldRecord, r *ledger.Re
 // the refund then becomes a suspense item, which is returned under a new reference.
 func (t *term) refundCaptured(ctx context.Context, h *ledger.HoldRecord, r *ledger.ReturnRecord) (state.Command, error) {
 	result, err := t.callForReturn(ctx, r, 0)
-	if err != nil || result.Call != refund.CallRefund {
+	if err != nil || result.Call != refund.CallRefund || !corerepair.DeniesCapture(adapters.Reason(result.Refused)) {
 		return result, err
-	}
-	if reason := adapters.Reason(result.Refused); reason != adapters.ReasonNotHeld && reason != adapters.ReasonAbove {
-		return result, nil
 	}
 	found, err := t.s.Core.Status(ctx, h.ID)
 	if err != nil || found.Captured < h.Captured.Fen() {
 		return nil, adapters.ErrUnknown
 	}
 	wasRepaired := len(t.s.Ledger.InForce().CoreLoss.Repairs) > 0
-	if wasRepaired && found.Captured-found.Refunded >= r.Amount.Fen() {
+	if wasRepaired && corerepair.CanRefund(found, r.Amount) {
 		result.Refused = string(adapters.ReasonClosed)
 	}
 	return result, nil
