@@ -90,22 +90,22 @@ func (e *expected) addResolution(v ledger.View) error {
 func (e *expected) addRefund(v ledger.View, r *ledger.ReturnRecord) error {
 	e.pending += r.OpenAmount()
 	c := credit{ref: r.Ref(), refund: r, at: r.Ended}
-	if r.InSuspense() {
-		back, err := v.SuspenseReturn(r.Ref())
+	back, err := v.SuspenseReturn(r.Ref())
+	switch {
+	case back != nil && back.Done: // A recovery finds the return even if the restore has lost its item.
+		c.ref, c.at = ledger.FormatReturnRef(back.Item, back.Attempt), back.EndedAt()
+	case r.InSuspense():
 		if back.IsPending() {
 			e.pending += r.Amount
 		}
-		if back == nil || !back.Done {
-			return err
-		}
-		c.ref, c.at = ledger.FormatReturnRef(back.Item, back.Attempt), back.EndedAt()
+		return err
 	}
 	if r.ReturnedAmount() > 0 {
 		e.credits = append(e.credits, c)
 		e.credited += r.Amount
 		e.changed = ledger.Latest(e.changed, c.at)
 	}
-	return nil
+	return err
 }
 
 func (e *expected) addSuspended(v ledger.View) error {
