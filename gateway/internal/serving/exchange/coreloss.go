@@ -140,9 +140,11 @@ func (t *term) askRefund(ctx context.Context, h *ledger.HoldRecord, r *ledger.Re
 }
 
 // refundCaptured makes the call for a capture that the core system has just shown. If that system then denies the
-// capture, it may have lost it during the call, and the refund waits. A remembered rejection outlasts the repair, so
-// the refund then becomes a suspense item, which is returned under a new reference.
-func (t *term) refundCaptured(ctx context.Context, h *ledger.HoldRecord, r *ledger.ReturnRecord) (state.Command, error) {
+// capture, it may have lost it during the call, and the refund waits. A remembered rejection outlasts the repair. If the
+// status contradicts the rejection, the refund therefore becomes a suspense item, whose return has a new reference.
+func (t *term) refundCaptured(
+	ctx context.Context, h *ledger.HoldRecord, r *ledger.ReturnRecord,
+) (state.Command, error) {
 	result, err := t.callForReturn(ctx, r, 0)
 	if err != nil || result.Call != refund.CallRefund || !corerepair.DeniesCapture(adapters.Reason(result.Refused)) {
 		return result, err
@@ -151,8 +153,7 @@ func (t *term) refundCaptured(ctx context.Context, h *ledger.HoldRecord, r *ledg
 	if err != nil || found.Captured < h.Captured.Fen() {
 		return nil, adapters.ErrUnknown
 	}
-	wasRepaired := len(t.s.Ledger.InForce().CoreLoss.Repairs) > 0
-	if wasRepaired && corerepair.CanRefund(found, r.Amount) {
+	if corerepair.CanRefund(found, r.Amount) {
 		result.Refused = string(adapters.ReasonClosed)
 	}
 	return result, nil
