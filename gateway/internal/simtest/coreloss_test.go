@@ -228,7 +228,8 @@ func (l *coreLoss) checkRepair() ([]string, error) {
 	var lacking []string
 	err := l.eventually(func() error {
 		var status admin.Status
-		if err := l.region.askAnyAdmin(http.MethodGet, "/status?core=ask", "", &status); err != nil {
+		leader := (&fault{region: l.region}).leaderMachine() // A follower may not know yet that the repair has begun.
+		if err := leader.askAdmin(http.MethodGet, "/admin/v1/status?core=ask", "", &status); err != nil {
 			return err
 		}
 		books := l.books.readRegion(l.region)
