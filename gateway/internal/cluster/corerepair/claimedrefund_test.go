@@ -66,6 +66,25 @@ func TestAcceptedRefundThatFailedHereIsOwed(t *testing.T) {
 	})
 }
 
+// TestAcceptedRefundThatIsRejectedNowHasAnAlarm: a restore loses a suspense item, and the core system then
+// rejects its refund for another reason.
+func TestAcceptedRefundThatIsRejectedNowHasAnAlarm(t *testing.T) {
+	t.Parallel()
+	withRememberingCore(t, func(w *world) {
+		id := w.loseCaptureUnderRefund(false)
+		own := w.home.Group.Backup()
+		w.failFirstRepair()
+		w.repair(time.Time{})
+		w.restoreGateway(own)
+		w.core.intercept(func(string, string) error { return &adapters.RefusedError{Reason: adapters.ReasonIdentity} })
+		w.recoverAndAccept()
+		if len(w.openItems())+len(w.alarms(ledger.AlarmRecoveryIncomplete)) != 1 {
+			t.Errorf("%s are refunded, but the balance is %s, with the items %v and the alarms %v",
+				w.readPayment(id).Legs[0].Refunded, w.readBalance(), w.openItems(), w.listAlarms())
+		}
+	})
+}
+
 // TestRepairRepeatsAReturnWhoseRefundFailedHere: the item was returned before the restore. The core system
 // later loses that return.
 func TestRepairRepeatsAReturnWhoseRefundFailedHere(t *testing.T) {

@@ -31,6 +31,8 @@ func acceptClaims(x *journal.Tx, peer federation.Region) {
 			if !deferRefundClaim(x, peer, d) {
 				AcceptRefundClaim(x, peer, d)
 			}
+		case d.Here == refund.Failed.String() && d.There == refund.Done.String() && !x.ReplaysBefore(ledger.FormatResults):
+			x.RaiseMoneyAlarm(ledger.AlarmRecoveryIncomplete, d.ID, peer, d.AmountThere) // The payer is owed this refund.
 		case d.Here != "" && d.Here != ledger.WordReleased: // the origin repeats its decision
 		case d.Here == "" && d.There == ledger.WordCaptured && x.Config.Book != nil && ledger.IsIDOf("h", d.ID, peer):
 			x.RaiseMoneyAlarm(ledger.AlarmUnattributed, d.ID, peer, d.AmountThere)
