@@ -140,8 +140,8 @@ func (t *term) askRefund(ctx context.Context, h *ledger.HoldRecord, r *ledger.Re
 }
 
 // refundCaptured makes the call for a capture that the core system has just shown. If that system then denies the
-// capture, it may have lost it during the call, and the refund waits. A remembered rejection outlasts the repair. If the
-// status contradicts the rejection, the refund therefore becomes a suspense item, whose return has a new reference.
+// capture, it may have lost it during the call, and the refund waits. A remembered rejection outlasts the repair, so a
+// refund whose rejection the status contradicts becomes a suspense item. The return of that item has a new reference.
 func (t *term) refundCaptured(
 	ctx context.Context, h *ledger.HoldRecord, r *ledger.ReturnRecord,
 ) (state.Command, error) {

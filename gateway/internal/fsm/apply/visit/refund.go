@@ -161,6 +161,10 @@ func HandleRefundAnswer(x *journal.Tx, peer federation.Region, m *wirepb.RefundA
 		ActOnRefund(x, r, nil)
 		return
 	}
+	if l.State == refund.Done && reported == refund.Failed && !x.ReplaysBefore(ledger.FormatResults) {
+		// The payer's region has lost its result in a restore. The platform keeps its own, so the payer is owed the money.
+		x.RaiseMoneyAlarm(ledger.AlarmRecoveryIncomplete, ledger.RefundLegID(r.ID, l.HoldID), peer, l.Amount)
+	}
 	before := r.State()
 	ended := r.OnAnswer(l.HoldID, reported, AcceptRefundCode(x, m.GetCode()))
 	StoreRefundAnswer(x, p, r, ended, before)
