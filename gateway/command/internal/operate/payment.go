@@ -70,7 +70,8 @@ func (s *paymentShow) Run(ctx context.Context, p *cli.Program) error {
 	if search.PaymentOf(s.ID) == "" { // it may be an identity number, which stands in no address
 		return cli.UsageErrorf("this is not a payment ID: search with gateway payment find / 这不是支付号，请用 gateway payment find")
 	}
-	node, path := s.WithReason(s.Reason), "/admin/v1/payments/"+url.PathEscape(s.ID)
+	id, _, _ := strings.Cut(s.ID, "/") // An alarm can name one leg of a refund.
+	node, path := s.WithReason(s.Reason), "/admin/v1/payments/"+url.PathEscape(id)
 	found, err := cli.GetAnswer[admin.Findings](ctx, p, node, path)
 	if err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 )
 
 // wantRefundNotDropped requires a credit, an item or an alarm in either region for a refund of 100.00 of 400.00.
-func (w *world) wantRefundNotDropped(id string) {
+func (w *world) wantRefundNotDropped() {
 	w.t.Helper()
 	var alarms []string
 	for code, region := range w.Regions {
@@ -62,6 +62,6 @@ func TestAcceptedRefundThatFailsLaterHasAnAlarm(t *testing.T) {
 		passTime(10 * time.Second)
 		w.core.intercept(func(string, string) error { return &adapters.RefusedError{Reason: adapters.ReasonIdentity} })
 		passTime(time.Hour)
-		w.wantRefundNotDropped(id)
+		w.wantRefundNotDropped()
 	})
 }

@@ -36,8 +36,11 @@ const (
 	idMax      = 64
 )
 
-// PaymentOf is the payment that the id of a payment, hold or refund belongs to; empty for any other word.
+// PaymentOf is the payment that the id of a payment, hold, refund or refund's leg belongs to; empty for any other word.
 func PaymentOf(word string) string {
+	if refundID, holdID := ledger.SplitRefundLegID(word); holdID != "" && PaymentOf(holdID) == PaymentOf(refundID) {
+		word = refundID
+	}
 	if id, ok := payment.OfHold(word); ok {
 		word = id
 	} else if id, _, ok = refund.OfID(word); ok {
