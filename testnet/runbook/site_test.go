@@ -235,6 +235,7 @@ type siteBill struct {
 
 	result, paymentID string // of the last final response to Settle
 	failure           error  // a response that must not occur
+	isResent          bool   // under a new request ID
 }
 
 const siteRefund = 30 // fen
@@ -274,7 +275,8 @@ func repeatCall(ctx context.Context, call func(ctx context.Context) error) error
 	}
 }
 
-// settle returns an error until the result is final. A paid bill must stay paid.
+// settle returns an error until the result is final. A paid bill must stay paid. As the guide says, one within Beijing
+// needs a new request ID if the backup has only its request.
 func (b *siteBill) settle(ctx context.Context) error {
 	r := b.at.platform.Settle(ctx, b.request)
 	switch {
@@ -282,6 +284,9 @@ func (b *siteBill) settle(ctx context.Context) error {
 		return fmt.Errorf("the bill is pending: %+v", r)
 	case r.Result == client.ResultPaid && r.RelativesPaid == b.request.Amount:
 		b.paymentID = r.Payment.PaymentID
+	case b.result == client.ResultPaid && b.at == b.home && r.Reason == "region_unreachable" && !b.isResent:
+		b.isResent, b.request.RequestID = true, b.request.RequestID+"-again"
+		return b.settle(ctx)
 	case r.Result != client.ResultNotPaid || b.result == client.ResultPaid:
 		b.failure = fmt.Errorf("after the result %q, the bill gets %+v", b.result, r)
 	}
