@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gongji/adapters"
+	"gongji/gateway/client"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -53,6 +54,19 @@ func TestSecondRepairAfterALossDuringARefundCall(t *testing.T) {
 		w.setStatus(w.payers[0], adapters.StatusNormal)
 		w.repair(time.Time{})
 		w.wantRefundCredited(id)
+	})
+}
+
+// TestRejectionWithoutALossFailsTheRefund: a repair from before the request explains no rejection.
+func TestRejectionWithoutALossFailsTheRefund(t *testing.T) {
+	t.Parallel()
+	withRememberingCore(t, func(w *world) {
+		id := w.pay(0, 400_00)
+		w.repair(time.Time{})
+		w.core.intercept(func(string, string) error { return &adapters.RefusedError{Reason: adapters.ReasonAbove} })
+		if r := w.refund(id, 100_00); r.Status != client.RefundFailed || len(w.openItems()) > 0 {
+			w.t.Errorf("the refund is %+v, with the items %v", r, w.openItems())
+		}
 	})
 }
 

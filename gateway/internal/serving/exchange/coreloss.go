@@ -140,8 +140,9 @@ func (t *term) askRefund(ctx context.Context, h *ledger.HoldRecord, r *ledger.Re
 }
 
 // refundCaptured makes the call for a capture that the core system has just shown. If that system then denies the
-// capture, it may have lost it during the call, and the refund waits. A remembered rejection outlasts the repair, so a
-// refund whose rejection the status contradicts becomes a suspense item. The return of that item has a new reference.
+// capture, it may have lost it during the call, and the refund waits. A remembered rejection outlasts the repair, so
+// the refund then becomes a suspense item, whose return has a new reference. If no repair explains the rejection, the
+// refund fails with an alarm, because the agency may have refunded the money itself.
 func (t *term) refundCaptured(
 	ctx context.Context, h *ledger.HoldRecord, r *ledger.ReturnRecord,
 ) (state.Command, error) {
@@ -153,7 +154,7 @@ func (t *term) refundCaptured(
 	if err != nil || found.Captured < h.Captured.Fen() {
 		return nil, adapters.ErrUnknown
 	}
-	if corerepair.CanRefund(found, r.Amount) {
+	if t.s.Ledger.InForce().CoreLoss.LastRepair().Began.After(r.Asked) && corerepair.CanRefund(found, r.Amount) {
 		result.Refused = string(adapters.ReasonClosed)
 	}
 	return result, nil
