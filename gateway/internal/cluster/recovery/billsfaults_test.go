@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -224,4 +225,8 @@ func (d *billsRun) loseBeijing() {
 	d.setRough(true)
 	d.reverseLostInterval(d.shift)
 	d.disturb(5 * time.Second)
+	if slices.Contains(d.OpenAlarms(), ledger.AlarmPayoutsUnknown+" 1") { // The finance office has paid nothing out.
+		d.Put(beijing, &ledger.ResolveAlarm{What: ledger.AlarmPayoutsUnknown, ID: "1", Reason: "no payouts", By: "li"})
+		d.note("the operators resolve payouts_unknown")
+	}
 }
