@@ -1,7 +1,8 @@
 package visit
 
 // This file handles payments that may have lost a whole leg. No source has a leg whose payer is in the Book of
-// this region, or in the Book of a peer that was restored at the same time.
+// this region, in its core system if that has lost data too, or in the Book of a peer that was restored at the same
+// time.
 
 import (
 	"math"
@@ -19,6 +20,12 @@ func isInSharedLoss(x *journal.Tx, p *ledger.PaymentRecord) bool {
 	return shared != nil && p.Created.Before(shared.At)
 }
 
+// isInCoreLoss reports whether this region's core system may have lost its part of a recovered payment too.
+func isInCoreLoss(x *journal.Tx, p *ledger.PaymentRecord) bool {
+	hasLostData := x.CoreLoss.IsRecovering || x.CoreLoss.LastDecision().After(p.Created)
+	return hasLostData && !x.ReplaysBefore(ledger.FormatResults)
+}
+
 // canLoseLegs reports whether a recovered payment can have had a leg that no source knows.
 func canLoseLegs(x *journal.Tx, p *ledger.PaymentRecord) bool {
 	return x.Config.Book != nil || isInSharedLoss(x, p)
@@ -33,7 +40,7 @@ func mayHaveLostLeg(x *journal.Tx, p *ledger.PaymentRecord) bool {
 // reportUncoveredRest raises an alarm if a lost leg may have covered the rest of a retried payment.
 func reportUncoveredRest(x *journal.Tx, p *ledger.PaymentRecord) {
 	mayPay := p.Confirmed > 0 || !x.ReplaysBefore(ledger.FormatRoutine) && p.State == payment.Held
-	if canLoseLegs(x, p) && mayPay && p.CoveredSum() < p.Amount {
+	if (canLoseLegs(x, p) || isInCoreLoss(x, p)) && mayPay && p.CoveredSum() < p.Amount {
 		x.RaiseMoneyAlarm(ledger.AlarmRecoveryIncomplete, p.ID, "", p.Amount-p.CoveredSum())
 	}
 }
