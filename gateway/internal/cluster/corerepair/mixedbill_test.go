@@ -6,6 +6,7 @@ import (
 
 	"gongji/adapters/adaptertest"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
@@ -25,10 +26,9 @@ func TestSiteBackupBeforeABillWithTwoPayers(t *testing.T) {
 func loseBillWithTwoPayers(t *testing.T, keepsRequest bool) {
 	t.Helper()
 	withWorld(t, adaptertest.SimOptions{Notes: true}, 1, func(w *world) {
-		ctx := w.t.Context()
 		second := regiontest.NewEmployee(string(shanghai), "Second", 71, opening)
-		w.must(w.Regions[shanghai].OpenAccounts(ctx, second))
-		_, err := w.Regions[shanghai].MakeGrant(ctx, second, w.patients[0])
+		w.must(w.Regions[shanghai].OpenAccounts(w.t.Context(), second))
+		_, err := w.Regions[shanghai].MakeGrant(w.t.Context(), second, w.patients[0])
 		w.must(err)
 		w.pay(0, 1_00)
 		database, _ := w.backUp()
@@ -45,7 +45,7 @@ func loseBillWithTwoPayers(t *testing.T, keepsRequest bool) {
 		send := func() client.Payment {
 			request := w.home.PaymentRequest(w.patients[0], "bill-1", "3497.00")
 			request.Confirm = client.ConfirmAuto
-			p, _, err := w.leaderOf(beijing).Service.CreatePayment(ctx, key, request)
+			p, _, err := w.leaderOf(beijing).Service.CreatePayment(w.t.Context(), key, request)
 			if err != nil && !keepsRequest { // The retry may have to wait for operators, who need an alarm.
 				return client.Payment{Status: err.Error()}
 			}
@@ -66,7 +66,9 @@ func loseBillWithTwoPayers(t *testing.T, keepsRequest bool) {
 		w.repair(time.Time{})
 		retry := send()
 		passTime(time.Hour)
-		w.t.Logf("the retry is %s, with the alarms %v", retry.Status, w.listAlarms())
+		if keepsRequest && w.alarms(ledger.AlarmRecoveryIncomplete)[first.PaymentID] != 2997_00 {
+			w.t.Errorf("the alarms are %v", w.listAlarms())
+		}
 		if w.readBalance() != want && len(w.listAlarms())+len(w.openItems()) == 0 {
 			w.t.Errorf("%s were paid, but the retry is %s with %s, and the balance is %s, want %s, with no alarm",
 				first.Captured, retry.Status, retry.Captured, w.readBalance(), want)
