@@ -57,7 +57,7 @@ func (t *term) readBack(ctx context.Context) error {
 // checkForLookup is CheckCore, but lets a recovery look people up in an outdated system. It must find the payers of
 // lost holds, and operators must enter lost life events before the region opens.
 func (s *Exchange) checkForLookup(ctx context.Context) error {
-	if in := s.Ledger.InForce(); in.CoreLoss.IsRecovering && in.History.InRecovery() {
+	if in := s.Ledger.InForce(); in.CoreLoss.Lacks != (ledger.CoreMark{}) && in.History.InRecovery() {
 		return nil
 	}
 	return s.CheckCore(ctx)
