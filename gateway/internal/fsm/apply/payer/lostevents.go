@@ -37,8 +37,12 @@ func delaysBeneficiaryEnd(x *journal.Tx, rec *ledger.IndexRecord) bool {
 	if rec.PayerRegion != string(x.Self) { // another clock has dated the grant
 		backupEnd = x.History.EarliestLoss(x.Format)
 	}
-	return delaysEnd(x, rec.Beneficiary, rec.Entry.CreatedAt.After(backupEnd) ||
-		!x.ReplaysBefore(ledger.FormatTakeover) && rec.Entry.Rank() > 0) // a grant with a rank has no known time
+	// A grant with a rank has no known time, unless the backup says when it was imported.
+	isUndated := !x.ReplaysBefore(ledger.FormatTakeover) && rec.Entry.Rank() > 0
+	if !x.ReplaysBefore(ledger.FormatResults) && rec.Imported != 0 && rec.Imported <= x.History.LostFrom.UnixMicro() {
+		isUndated = false
+	}
+	return delaysEnd(x, rec.Beneficiary, rec.Entry.CreatedAt.After(backupEnd) || isUndated)
 }
 
 // isDepartureRebuilt reports whether a recovery has marked a person of the Book whose move or death has not been
