@@ -301,10 +301,21 @@ func nextRefundNumber(x *journal.Tx, p *ledger.PaymentRecord) int {
 	if !p.Created.Before(h.Began) {
 		return p.Refunds + 1
 	}
-	if last := x.Refunds.Get(refund.ID(p.ID, p.Refunds)); last != nil && last.Request.ID != "" &&
-		last.Created.After(h.Began) {
+	numbered := p.Created
+	if last := x.Refunds.Get(refund.ID(p.ID, p.Refunds)); last != nil && last.Request.ID != "" {
+		numbered = last.Created
+	}
+	if numbered.After(h.Began) {
 		return p.Refunds + 1
 	}
 	skip := refundSkip + int(h.Generation%refundSkipSpread)
+	if !x.ReplaysBefore(ledger.FormatResults) { // A lost refund may have skipped ahead for an earlier recovery.
+		x.Fail(x.View().LostIntervals(func(lost *ledger.LostInterval) bool {
+			if !lost.Until.Before(numbered) && lost.Until.Before(h.Began) {
+				skip += refundSkip + refundSkipSpread
+			}
+			return true
+		}))
+	}
 	return max(p.Refunds+1, min(p.Refunds+skip, refund.Max-refundSkip))
 }
