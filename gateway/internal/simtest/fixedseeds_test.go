@@ -9,17 +9,23 @@ import (
 	"testing"
 )
 
-// fixedSeeds together have every action and every setting. Seed 289 restores a quiet core system to a month ago. Seed
-// 1043 restores a gateway to before a repair. In the next three, the replacement of a lost wallet is rejected, a bill
-// is settled after possible_duplicate, and a person dies while a recovery waits for a peer. In the next four, a core
-// system loses a hold that is then released, a refund to a wallet, and a peer's payment from a wallet, and is repaired
-// while the daily check counts the days of people who have left. In the next two, a request ID is 400 days old, and
-// a refund reaches an expired wallet before the leader has closed it. In the last two, a recovery notices a core
-// system's loss late, and a lost move must end an imported grant.
+// fixedSeeds together have every action and every setting. Those with a comment have found a fault.
 var fixedSeeds = []uint64{
-	1, 2, 5, 7, 8, 9, 11, 12, 13, 14, 15, 19, 29, 101, 104, 105, 113, 115, 118, 126, 203, 217, 247, 289,
-	1043, 322940976, 627541329, 627541045, 304966094, 304966258, 996531782, 886937957, 17359880,
-	955638527, 75541763, 75541842,
+	1, 2, 5, 7, 8, 9, 11, 12, 13, 14, 15, 19, 29, 101, 104, 105, 113, 115, 118, 126, 203, 217, 247,
+	289,       // A quiet core system is restored to a month ago.
+	1043,      // A gateway is restored to before a repair.
+	322940976, // The replacement of a lost wallet is rejected.
+	627541329, // A bill is settled after possible_duplicate.
+	627541045, // A person dies while a recovery waits for a peer.
+	304966094, // A core system loses a hold that is then released.
+	304966258, // A core system loses a refund to a wallet.
+	996531782, // A core system loses a peer's payment from a wallet.
+	886937957, // A repair runs while the daily check counts the days of people who have left.
+	17359880,  // A request ID is 400 days old.
+	955638527, // A refund reaches an expired wallet before the leader has closed it.
+	75541763,  // A recovery notices a core system's loss late.
+	75541842,  // A lost move must end an imported grant.
+	286935623, // A recovery reads a hold that a repair has placed with only the captured amount.
 }
 
 // TestFixedSeeds runs fixedSeeds, and fails if an action had no effect in any of them.
