@@ -38,6 +38,7 @@ type centerDrill struct {
 	lagging federation.Region // lacks the newest directory
 	left    map[federation.Region]federation.Region
 	absent  []federation.Region
+	idle    bool // the center had no day of last month when the absence began
 	backups map[federation.Region]regionBackup
 	proofs  []wantedProof
 }
@@ -252,10 +253,23 @@ func (c *centerDrill) cutOffMinority() {
 		c.changeLanes(code, c.codes, c.Bus.Cut)
 	}
 	c.note("absent", "", "%v", c.absent)
+	c.idle = !slices.ContainsFunc(c.codes, c.hasDepositOfLastMonth)
+}
+
+func (c *centerDrill) hasDepositOfLastMonth(code federation.Region) bool {
+	month := ledger.FormatMonth(c.Regions[code].Exchange.Clearer().FindLastMonth())
+	return slices.ContainsFunc(c.readAll(code), func(l client.AuditLine) bool {
+		return l.Day != nil && l.Day.Deposit != nil && l.Day.Deposit.Settlement == month
+	})
 }
 
 // checkNotDelayed checks that the other regions may pay last month's settlement, and reconnects the absent ones.
 func (c *centerDrill) checkNotDelayed() {
+	// The clock has jumped over the days in which members deposit. The center closes only a month of which it has a day,
+	// so it needs one more turn if the first one has arrived after its last.
+	if c.idle {
+		c.work(c.center)
+	}
 	for _, code := range c.codes {
 		if slices.Contains(c.absent, code) || code == c.lagging {
 			continue
@@ -266,10 +280,8 @@ func (c *centerDrill) checkNotDelayed() {
 			c.work(code)
 			s = c.readStatement(code)
 		}
-		waiting := slices.ContainsFunc(c.readAll(code), func(l client.AuditLine) bool {
-			return l.Day != nil && l.Day.Deposit != nil && l.Day.Deposit.Settlement == s.Month
-		})
-		if waiting && !slices.ContainsFunc(s.Rounds, func(r admin.ClearingRound) bool { return r.Settlement > 0 }) {
+		isSettled := slices.ContainsFunc(s.Rounds, func(r admin.ClearingRound) bool { return r.Settlement > 0 })
+		if c.hasDepositOfLastMonth(code) && !isSettled {
 			c.events.reportFailure("R-39 the absence of %v delays the settlement at %s: %+v", c.absent, code, s.DoNotPay)
 		}
 	}

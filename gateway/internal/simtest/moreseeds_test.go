@@ -18,5 +18,6 @@ func TestDrillsWithMoreSeeds(t *testing.T) {
 			}
 		}
 	}
+	plans = append(plans, drawPlan(286935626)) // The center gets its first day of a month after the cut-off.
 	runPlans(t, plans)
 }
