@@ -27,8 +27,6 @@ const (
 type comparison struct {
 	*Repairer
 
-	yearStart time.Time // of the current benefit year
-
 	mu           sync.Mutex
 	found        ledger.RepairCore
 	differsEarly bool // Something is missing from the period's first week or from before it.
@@ -92,10 +90,10 @@ func extend(loss ledger.CoreLoss, since time.Time) time.Time {
 func (r *Repairer) comparePeriod(
 	ctx context.Context, job *leader.Job, in ledger.InForce, since time.Time,
 ) (*comparison, error) {
-	c := &comparison{
-		Repairer: r, yearStart: in.BenefitYearStart(r.Now()),
-		found: ledger.RepairCore{Since: since, Decided: in.CoreLoss.LastDecision()},
-	}
+	c := &comparison{Repairer: r, found: ledger.RepairCore{
+		Since: since, Decided: in.CoreLoss.LastDecision(),
+		IsAcrossYears: in.BenefitYear(since) != in.BenefitYear(r.Now()),
+	}}
 	p, err := r.readPeriod(ctx, job, since)
 	if err != nil {
 		return nil, err
@@ -174,7 +172,6 @@ func (c *comparison) countHold(ctx context.Context, t task) error {
 		all.Older = e.placedAt()
 	}
 	c.differsEarly = c.differsEarly || e.mayBeOlder(found, all.Since.Add(week))
-	all.IsAcrossYears = all.IsAcrossYears || e.mayBeOlder(found, c.yearStart)
 	if !e.canRepeat(found, all.Since) {
 		all.Unrepeatable.Add(gap.Amount())
 		return nil
@@ -224,5 +221,4 @@ func (c *comparison) add(sum *ledger.LostSum, t task, missing money.Amount) {
 	defer c.mu.Unlock()
 	sum.Add(missing)
 	c.differsEarly = c.differsEarly || missing > 0 && t.at.Before(c.found.Since.Add(week))
-	c.found.IsAcrossYears = c.found.IsAcrossYears || missing > 0 && t.at.Before(c.yearStart)
 }

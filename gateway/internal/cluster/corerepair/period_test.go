@@ -39,28 +39,6 @@ func TestRepairFindsItsPeriod(t *testing.T) {
 	})
 }
 
-// TestRepairWarnsOfAnEarlierYear: in January, only a loss from December can have changed an opening balance.
-func TestRepairWarnsOfAnEarlierYear(t *testing.T) {
-	t.Parallel()
-	withUsedCore(t, 1, func(w *world, _ *realCore) {
-		now := time.Now().In(date.Beijing())
-		w.skipDays(int(date.Of(time.Date(now.Year(), time.December, 30, 0, 0, 0, 0, date.Beijing())) - date.Of(now)))
-		december, _ := w.backUp()
-		w.pay(0, 100_00)
-		w.skipDays(3)
-		january, _ := w.backUp()
-		w.pay(0, 5_00)
-		w.core.Restore(january)
-		if c := w.repair(time.Time{}); c.Captures.Count != 1 || c.IsAcrossYears {
-			w.t.Errorf("after a loss in January: %+v", c)
-		}
-		w.core.Restore(december)
-		if c := w.repair(time.Time{}); c.Captures.Count != 2 || !c.IsAcrossYears {
-			w.t.Errorf("after a loss since December: %+v", c)
-		}
-	})
-}
-
 // TestRepairKeepsAnAcceptedLoss: the account was corrected by hand after new_core. Not even an earlier repair's
 // period leads back to that payment.
 func TestRepairKeepsAnAcceptedLoss(t *testing.T) {

@@ -84,7 +84,7 @@ type RepairCore struct {
 	Unrepeatable LostSum
 	Older        time.Time
 	Examples     []LostMovement
-	// IsAcrossYears means that something of an earlier benefit year is missing, so that opening balances may be wrong.
+	// IsAcrossYears means that a benefit year has begun in the period, so that opening balances may be wrong.
 	IsAcrossYears bool
 }
 

@@ -70,8 +70,8 @@ func (r Reader) warnOfRepair(c *ledger.RepairCore) []admin.Words {
 			formatMoment(excused)))
 	}
 	if c.IsAcrossYears {
-		warnings = append(warnings, say("WARNING: movements of an earlier benefit year are missing. Have the agency "+
-			"check the opening balances afterward.", "注意：往年度的资金变动也有缺失，请经办机构事后核对年初余额。"))
+		warnings = append(warnings, say("WARNING: the period includes the start of a benefit year. Have the agency "+
+			"check the opening balances afterward.", "注意：该时段跨越了年度起始日，请经办机构事后核对年初余额。"))
 	}
 	return warnings
 }
