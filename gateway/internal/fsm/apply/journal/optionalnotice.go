@@ -82,6 +82,13 @@ func (x *Tx) PublishHold(h *ledger.HoldRecord) {
 	}
 }
 
+// OmitRemainder keeps the release of a hold's remainder out of the feed, if that already has the hold without it.
+func OmitRemainder(h *ledger.HoldRecord) {
+	if h.Posted&(1<<(publishedShift+hold.MoveHold)) != 0 {
+		h.Posted |= 1 << (publishedShift + hold.MoveRelease)
+	}
+}
+
 // publishedShift is where the bits of the published movements begin in HoldRecord.Posted.
 const publishedShift = 4
 

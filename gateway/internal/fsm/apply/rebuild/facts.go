@@ -30,9 +30,10 @@ func rebuildHold(x *journal.Tx, source federation.Region, f *ledger.HoldFacts) b
 	addProvenRequest(x, h, &f.Visit)
 	h.RecoverPlaced(payer.LostTime(x, f.PlacedAt), max(f.Placed, f.Captured))
 	// A repair holds only the captured amount again, so the core system can show less than this region's response did.
-	if h.InCore && h.State == hold.Captured && h.Amount == h.Captured && !x.ReplaysBefore(ledger.FormatResults) {
-		h.Amount = max(h.Amount, f.Placed)
-		h.Asked = max(h.Asked, h.Amount)
+	if h.InCore && h.State == hold.Captured && h.Amount == h.Captured && f.Placed > h.Amount &&
+		!x.ReplaysBefore(ledger.FormatResults) {
+		h.Amount, h.Asked = f.Placed, max(h.Asked, f.Placed)
+		journal.OmitRemainder(h)
 	}
 	h.StateChanges = ledger.AddStateChange(h.StateChanges, cmp.Or(h.Placed, x.Now), uint8(h.State))
 	actions := endRecoveredHold(x, source, h, f, end)
