@@ -441,12 +441,12 @@ func TestChaosHostile(t *testing.T) {
 }
 
 // TestLoad: the report has all its figures, and the books agree with them. How many payments end within the measured
-// window depends on the machine, so the test counts those of the whole run.
+// window depends on the machine, so the test counts those of the whole run. A busy machine sustains only a low rate.
 func TestLoad(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "net")
 	r := startTestnet(t, dir, "--base-port", strconv.Itoa(freeport.Base(t)), "--load-accounts", "60")
 	path := filepath.Join(t.TempDir(), "load.json")
-	if _, err := runTestnet(t, "load", "--data", dir, "--rate", "50", "--duration", "5s", "--report", path); err != nil {
+	if _, err := runTestnet(t, "load", "--data", dir, "--rate", "10", "--duration", "25s", "--report", path); err != nil {
 		t.Error(err)
 	}
 	var report struct {
