@@ -19,6 +19,7 @@ func TestFeedOfARepairedHoldAddsUp(t *testing.T) {
 	t.Parallel()
 	for name, isRepaired := range map[string]bool{"control": false, "repaired": true} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			withUsedCore(t, 1, func(w *world, _ *realCore) {
 				own := w.home.Group.Backup()
 				database, since := w.backUp()
