@@ -8,8 +8,11 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/alecthomas/kong"
 
 	"gongji/gateway/command/internal/cli"
 )
@@ -90,13 +93,44 @@ func parseLine(ctx context.Context, args []string) error {
 func TestSmallModelHasOnlyTheNamedCommand(t *testing.T) {
 	t.Parallel()
 	program := &cli.Program{Environment: cli.Environment{Stdout: io.Discard, Stderr: io.Discard}}
-	for line, small := range map[string]bool{"holds in-doubt --admin http://127.0.0.1:1": true, "completion bash": false} {
+	for line, small := range map[string]bool{
+		"holds in-doubt --admin http://127.0.0.1:1": true, "--config gateway.yaml": true, "completion bash": false,
+	} {
 		parsed, _, err := parse(describe(t.Context(), program), strings.Fields(line))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if commands := len(parsed.Model.Children); (commands == 1) != small {
+		if commands := len(parsed.Model.Leaves(false)); (commands == 1) != small {
 			t.Errorf("gateway %s was parsed with %d commands", line, commands)
+		}
+	}
+}
+
+// TestSmallModelKeepsEveryFlag: a pattern that matched the field of a flag would drop the flag's default.
+func TestSmallModelKeepsEveryFlag(t *testing.T) {
+	t.Parallel()
+	list := func(ignored []string) map[string][]string {
+		program := describe(t.Context(), &cli.Program{})
+		program.Examples, program.Options = "", append(program.Options, kong.IgnoreFields(ignored...))
+		parser, err := program.NewParser(&commandLine{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		commands := map[string][]string{}
+		for _, leaf := range parser.Model.Leaves(false) {
+			values := []string{strings.TrimSuffix(leaf.Summary(), " [flags]")}
+			for n := leaf; n.Parent != nil; n = n.Parent {
+				for _, flag := range n.Flags {
+					values = append(values, flag.Name)
+				}
+			}
+			commands[leaf.Path()] = values
+		}
+		return commands
+	}
+	for path, want := range list(nil) {
+		if got := list(matchOtherCommands(strings.Fields(path)))[path]; !slices.Equal(got, want) {
+			t.Errorf("gateway %s has %q, want %q", path, got, want)
 		}
 	}
 }

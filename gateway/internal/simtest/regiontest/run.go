@@ -18,6 +18,7 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -42,10 +43,7 @@ func (f *Federation) runRegion(ctx context.Context, r *Region) error {
 			g.Go(func() error { return n.Premiums.Run(working) })
 			g.Go(func() error { return n.Rotator.Run(working) })
 			if n.keeper != nil {
-				g.Go(func() error {
-					n.keeper.WatchCore(working)
-					return nil
-				})
+				g.Go(func() error { return leader.Run(working, n.Log, n.watchCore) })
 			}
 			if n.Archives != nil {
 				g.Go(func() error { return n.Archives.Run(working) })
@@ -63,6 +61,12 @@ func (f *Federation) runRegion(ctx context.Context, r *Region) error {
 		}
 		again.done <- f.rebuildRegion(r, again.from)
 	}
+}
+
+// watchCore runs only on a leader, where it has work. Its timer would otherwise fire throughout the days of SkipTime.
+func (n *Node) watchCore(ctx context.Context) error {
+	n.keeper.WatchCore(ctx)
+	return nil
 }
 
 // restoreRequest asks keep to replace a region's log by a backup.
