@@ -1,6 +1,7 @@
 package corerepair_test
 
 import (
+	"context"
 	"os"
 	"strings"
 	"testing"
@@ -17,7 +18,7 @@ func TestAdviceForAnOpenHoldPaysOnce(t *testing.T) {
 	withFamily(t, func(w *world) {
 		notes, err := os.ReadFile("../../fsm/alarmkind/testdata/notes.md")
 		w.must(err)
-		omitsRemainder := strings.Contains(string(notes), "Leave out that remainder if the suspense item `HOLD/r` is open")
+		omitsRemainder := strings.Contains(string(notes), "Leave it out of every correction if that item is open")
 		id := w.hold(0, 100_00)
 		ref := regiontest.HoldOf(id)
 		backup, since := w.backUp()
@@ -47,4 +48,53 @@ func TestAdviceForAnOpenHoldPaysOnce(t *testing.T) {
 			w.t.Errorf("the payer gets %s, want 40.00", paid)
 		}
 	})
+}
+
+func (c *faultyCore) Capture(ctx context.Context, call adapters.Call, hold string, amount int64) error {
+	if c.isCaptureFailing.Load() {
+		return adapters.ErrUnavailable
+	}
+	return c.SimCore.Capture(ctx, call, hold, amount)
+}
+
+// TestOpenHoldOfARefundedPaymentHasAnAlarm (R-46): the capture and the refund cancel out, but the money is still held.
+func TestOpenHoldOfARefundedPaymentHasAnAlarm(t *testing.T) {
+	t.Parallel()
+	for name, isResolved := range map[string]bool{"repaired later": false, "corrected by hand": true} {
+		t.Run(name, func(t *testing.T) {
+			withFamily(t, func(w *world) {
+				id := w.hold(0, 100_00)
+				ref := regiontest.HoldOf(id)
+				backup, since := w.backUp()
+				w.confirm(id, 60_00)
+				passTime(time.Second)
+				w.refund(id, 60_00)
+				passTime(time.Second)
+				w.core.Restore(backup)
+				w.core.isCaptureFailing.Store(true)
+				w.repair(since)
+				w.wantAlarms(ledger.AlarmCoreLacks, map[string]money.Amount{ref: 100_00})
+
+				var want int64
+				if isResolved {
+					resolve := &ledger.ResolveAlarm{What: ledger.AlarmCoreLacks, ID: ref, Reason: "paid back", By: "alice"}
+					w.approve(since)
+					if _, err := w.home.Put(w.t.Context(), resolve); err == nil {
+						w.t.Error("the alarm was resolved during a repair, which may be returning the money")
+					}
+					w.awaitRepair()
+					_, err := w.home.Put(w.t.Context(), resolve)
+					w.must(err)
+					want = 100_00 // A repair must not return that money again.
+				}
+				w.core.isCaptureFailing.Store(false)
+				w.repair(since)
+				w.wantAlarms(ledger.AlarmCoreLacks, map[string]money.Amount{})
+				w.wantBalance(opening)
+				if held := w.core.Accounts()[0].Account.Held; held != want {
+					w.t.Errorf("%d fen are held, want %d", held, want)
+				}
+			})
+		})
+	}
 }

@@ -62,7 +62,8 @@ func describe(v ledger.View, h *ledger.HoldRecord) (*expected, error) {
 	}
 	var unread error
 	e.lack, unread = v.CoreLack(h.ID)
-	if err = errors.Join(err, unread); err == nil && h.State.Final() && h.Captured == 0 {
+	owesNothing := h.Captured == 0 || e.lack != nil && e.lack.End == ledger.EndRefunded
+	if err = errors.Join(err, unread); err == nil && h.State.Final() && owesNothing {
 		err = e.addResolution(v)
 	}
 	return e, errors.Join(err, e.addSuspended(v))

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -34,6 +35,8 @@ type faultyCore struct {
 
 	mu     sync.Mutex
 	before func(kind, ref string) error
+
+	isCaptureFailing atomic.Bool
 }
 
 func (c *faultyCore) intercept(before func(kind, ref string) error) {

@@ -68,6 +68,9 @@ func (r *run) repairHold(ctx context.Context, e *expected, found adapters.Hold) 
 		gap = e.compare(found)
 		gap.Other += unreturned
 	}
+	if found.State == adapters.HoldOpen && gap.Capture > 0 && gap.Capture == gap.Refunds && !e.isCorrected {
+		gap.Release = money.Amount(found.Held).Less(gap.Other) // The payer owes nothing, but the money is still held.
+	}
 	r.note(func(report *ledger.ReportRepair) {
 		report.Gaps = append(report.Gaps, gap)
 		if e.compare(found) != before {

@@ -42,6 +42,9 @@ func ResolveAlarm(x *journal.Tx, now time.Time, c *ledger.ResolveAlarm) state.Ou
 			DetailZH: "该告警已由 " + a.By + " 处理，请用 gateway alarms show 查看。",
 		}
 	}
+	if a.What == ledger.AlarmCoreLacks && x.CoreLoss.IsRepairing() && !x.ReplaysBefore(ledger.FormatResults) {
+		return refuseDuringRepair()
+	}
 	if a.What == ledger.AlarmCoreLacks && isStillLacking(x, a) {
 		return journal.RefuseState(
 			"The money is still missing. Run gateway core repair, or settle the item that gateway alarms show names.",

@@ -194,11 +194,15 @@ func isOffsetAgain(x *journal.Tx, h *ledger.HoldRecord, r *ledger.ReturnRecord) 
 	return true
 }
 
+func refuseDuringRepair() state.Outcome {
+	return journal.RefuseState("A repair may be moving this money. Wait until it has ended. See gateway status.",
+		"修复可能正在处理该款项，请等待修复结束。请查看 gateway status。")
+}
+
 // SettleLack records that the money of an item was paid in another way, or written off. No later repair repeats it.
 func SettleLack(x *journal.Tx, item *ledger.Irregular, c *ledger.SettleIrregular) state.Outcome {
 	if x.CoreLoss.IsRepairing() {
-		return journal.RefuseState("A repair may be moving this money. Wait until it has ended. See gateway status.",
-			"修复可能正在处理该款项，请等待修复结束。请查看 gateway status。")
+		return refuseDuringRepair()
 	}
 	h := x.Holds.Get(item.HoldID())
 	isCrediting := h != nil && h.Refunding > 0 && item.Refunded < item.Amount && item.Amount < h.Captured
