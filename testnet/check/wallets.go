@@ -121,7 +121,7 @@ func (b *regionBooks) checkWalletSum(g *client.AuditGrant, holds []*client.Audit
 	if g.Status == client.GrantRevoked || g.Status == client.GrantEnded {
 		least, most = b.sumLateRefunds(g, holds)
 		least -= recovered // a wallet that has ended does not record what was paid from lost top-ups
-		least -= b.sumSuspendedLater(holds)
+		least -= b.sumSuspendedLater(holds, time.Time{})
 		if g.Returned == nil {
 			least, most = -recovered, missing
 		}
@@ -159,11 +159,14 @@ func (b *regionBooks) sumLateRefunds(g *client.AuditGrant, holds []*client.Audit
 
 // sumSuspendedLater returns the refunds that may have filled the wallet before they became suspense items. A repair
 // opens such an item if it cannot repeat a lost refund, because the account has been closed since.
-func (b *regionBooks) sumSuspendedLater(holds []*client.AuditHold) int64 {
+// Unless before is zero, only earlier refunds count.
+func (b *regionBooks) sumSuspendedLater(holds []*client.AuditHold, before time.Time) int64 {
 	var sum int64
 	for _, h := range holds {
-		if b.f.RepairedCores[b.region] {
-			sum += h.Suspense() + h.ReturnedSuspense()
+		for _, r := range h.Returns {
+			if b.f.RepairedCores[b.region] && (r.Suspense || r.Returned) && (before.IsZero() || r.EndedAt.Before(before)) {
+				sum += r.Amount
+			}
 		}
 	}
 	return sum
@@ -184,7 +187,8 @@ func (b *regionBooks) checkSpentOnce(g *client.AuditGrant, holds, strays []*clie
 	for _, h := range all {
 		open, taken := walletUse(h)
 		given += open + taken
-		if given > toppedUp && open+taken > 0 && !isLost(b.clearing.lost, h.CheckedAt) && !slices.Contains(strays, h) {
+		isExcess := given > toppedUp && given > toppedUp+b.sumSuspendedLater(holds, h.CheckedAt)
+		if isExcess && open+taken > 0 && !isLost(b.clearing.lost, h.CheckedAt) && !slices.Contains(strays, h) {
 			b.report.addFailure(Wallets, "with hold %s, wallet %s has paid %d fen from top-ups of %d", h.ID, g.ID, given,
 				toppedUp)
 			return

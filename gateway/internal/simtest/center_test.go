@@ -265,13 +265,39 @@ func (c *centerDrill) hasDepositOfLastMonth(code federation.Region) bool {
 
 // checkNotDelayed checks that the other regions may pay last month's settlement, and reconnects the absent ones.
 func (c *centerDrill) checkNotDelayed() {
+	// A new center rebuilds the earlier extracts of a region that has left from the lines of all its peers. Without them,
+	// the successor cannot rule out that a late day is settled twice, so it waits until the absent regions return.
+	isWaiting := c.epoch > 1 && slices.ContainsFunc(c.codes, c.disputesPredecessor)
+	if !isWaiting {
+		c.checkSettled(c.absent)
+	}
+	for _, code := range c.absent {
+		c.changeLanes(code, c.codes, c.Bus.Mend)
+	}
+	c.updateLagging()
+	time.Sleep(heartbeat + time.Second)
+	if isWaiting {
+		for range 3 {
+			c.work(c.codes...)
+		}
+		c.checkSettled(nil)
+	}
+}
+
+func (c *centerDrill) disputesPredecessor(code federation.Region) bool {
+	return slices.ContainsFunc(c.readStatement(code).Disputes, func(d admin.ClearingDispute) bool {
+		return d.Open && d.Fault == ledger.FaultSuccessor
+	})
+}
+
+func (c *centerDrill) checkSettled(absent []federation.Region) {
 	// The clock has jumped over the days in which members deposit. The center closes only a month of which it has a day,
 	// so it needs one more turn if the first one has arrived after its last.
 	if c.idle {
 		c.work(c.center)
 	}
 	for _, code := range c.codes {
-		if slices.Contains(c.absent, code) || code == c.lagging {
+		if slices.Contains(absent, code) || code == c.lagging {
 			continue
 		}
 		s := c.readStatement(code)
@@ -285,11 +311,6 @@ func (c *centerDrill) checkNotDelayed() {
 			c.events.reportFailure("R-39 the absence of %v delays the settlement at %s: %+v", c.absent, code, s.DoNotPay)
 		}
 	}
-	for _, code := range c.absent {
-		c.changeLanes(code, c.codes, c.Bus.Mend)
-	}
-	c.updateLagging()
-	time.Sleep(heartbeat + time.Second)
 }
 
 func (c *centerDrill) readStatement(code federation.Region) *admin.Clearing {
