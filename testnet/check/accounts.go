@@ -276,7 +276,7 @@ func (b *regionBooks) checkAccountLimits(a *account) {
 // checkFloor checks each placed hold. A wallet's payment moves money that the wallet already holds. A repair
 // repeats holds without the minimum balance, and until then a lost release can keep a wallet's money held twice.
 func (b *regionBooks) checkFloor(a *account) {
-	if b.f.RepairedCores[b.region] {
+	if !b.f.RepairedCores[b.region].IsZero() {
 		return
 	}
 	for i, m := range a.movements {

@@ -187,8 +187,8 @@ type Federation struct {
 	// LostCores marks the regions whose core system was restored together with their gateway. As with the embedded
 	// account store, nothing may then remain of a local payment from the lost interval.
 	LostCores map[string]bool
-	// RepairedCores marks the regions whose core system has lost data, and was repaired.
-	RepairedCores map[string]bool
+	// RepairedCores has the regions whose core system has lost data, each with the start of its last repair.
+	RepairedCores map[string]time.Time
 	// Journal is the path of the platforms' journal. Without the file, I-8 only checks that no request took money twice.
 	Journal string
 	// Bank lists the payments that the bank has executed between the regions. Without it, I-10 believes the regions'

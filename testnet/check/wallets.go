@@ -159,12 +159,15 @@ func (b *regionBooks) sumLateRefunds(g *client.AuditGrant, holds []*client.Audit
 
 // sumSuspendedLater returns the refunds that may have filled the wallet before they became suspense items. A repair
 // opens such an item if it cannot repeat a lost refund, because the account has been closed since.
-// Unless before is zero, only earlier refunds count.
-func (b *regionBooks) sumSuspendedLater(holds []*client.AuditHold, before time.Time) int64 {
+// Unless at is zero, only refunds count that the wallet can have had at that time.
+func (b *regionBooks) sumSuspendedLater(holds []*client.AuditHold, at time.Time) int64 {
+	if !at.Before(b.f.RepairedCores[b.region]) {
+		return 0
+	}
 	var sum int64
 	for _, h := range holds {
 		for _, r := range h.Returns {
-			if b.f.RepairedCores[b.region] && (r.Suspense || r.Returned) && (before.IsZero() || r.EndedAt.Before(before)) {
+			if (r.Suspense || r.Returned) && (at.IsZero() || r.EndedAt.Before(at)) {
 				sum += r.Amount
 			}
 		}

@@ -131,6 +131,25 @@ func TestWalletMoneyIsAccountedFor(t *testing.T) {
 	}
 }
 
+// TestSuspendedRefundIsSpentOnlyBeforeTheRepair (R-46, I-11): a wallet of 120.00 has paid 150.00, and got back 40.00.
+func TestSuspendedRefundIsSpentOnlyBeforeTheRepair(t *testing.T) {
+	for repaired, isWrong := range map[time.Time]bool{afterNoon(9): false, afterNoon(6): true, {}: true} {
+		w := &walletParts{parts: goodParts()}
+		w.grant.Wallet, w.grant.ToppedUp, w.grant.Overdrawn = true, 12000, 3000
+		w.refund(afterNoon(5), true)
+		f := w.federation(t)
+		f.RepairedCores = map[string]time.Time{home: repaired}
+		w.lose(w.hold)
+		r, err := check.Once(t.Context(), f)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := r.TextOf(check.Wallets); strings.Contains(got, "has paid 15000") != isWrong {
+			t.Errorf("with a repair at %v, got %q", repaired, got)
+		}
+	}
+}
+
 // TestEarlierTopUpsUseNoQuota (R-29, I-7) spends 150.00 with a quota of 120.00.
 func TestEarlierTopUpsUseNoQuota(t *testing.T) {
 	for carried, ok := range map[int64]bool{3000: true, 2999: false} {

@@ -209,7 +209,7 @@ func (l *coreLoss) beginRepair() error {
 			l.region.core.Credit(a.Person, m.Ref, m.Amount)
 		}
 	}
-	l.credits, l.outside.federation.RepairedCores[l.region.code] = nil, true
+	l.credits, l.outside.federation.RepairedCores[l.region.code] = nil, l.outside.federation.Now()
 	l.events.addEvent("operator", "", "the repair of %s begins", l.region.code)
 	return l.eventually(func() error {
 		// The comparison can take longer than askAdmin waits.

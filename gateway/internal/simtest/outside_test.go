@@ -33,7 +33,7 @@ func newOutsideCheck(dir string, source check.Source, now func() time.Time, even
 	o := &outsideCheck{events: events, cores: map[string]*adaptertest.SimCore{}, federation: check.Federation{
 		Source: source, TempDir: dir, Now: now, Journal: filepath.Join(dir, "responses.jsonl"),
 		Cores:     map[string]func(context.Context) (*check.CoreBook, error){},
-		LostCores: map[string]bool{}, RepairedCores: map[string]bool{},
+		LostCores: map[string]bool{}, RepairedCores: map[string]time.Time{},
 	}}
 	var err error
 	o.journal, err = check.OpenJournal(o.federation.Journal)
