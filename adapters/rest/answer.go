@@ -3,7 +3,6 @@ package rest
 // This file reads the answers of a core system.
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,6 +12,9 @@ import (
 	"time"
 
 	"gongji/adapters"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // contractError is an answer that breaks the contract: nothing of it is used, and the call may have been carried out.
@@ -47,7 +49,8 @@ func (c *Client) callContract(ctx context.Context, path string, q question, out 
 
 // decodeAnswer reads one document. Its errors name fields and never quote the document, which may hold a person.
 func decodeAnswer(answer []byte, out any) error {
-	err := json.Unmarshal(bytes.TrimPrefix(answer, []byte("\xef\xbb\xbf")), out)
+	answer, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), answer) // It replaces what it cannot decode.
+	err := json.Unmarshal(answer, out)
 	var field *json.UnmarshalTypeError
 	var moment *time.ParseError
 	switch {

@@ -19,6 +19,9 @@ import (
 	"github.com/segmentio/kafka-go/sasl/scram"
 
 	"gongji/internal/bilingual"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // TLSFiles are PEM files for TLS with the brokers. They are read again for each new connection. The zero value: no TLS.
@@ -130,7 +133,8 @@ func (l Login) newMechanism() (sasl.Mechanism, error) {
 	if err != nil {
 		return nil, err
 	}
-	password := strings.TrimRight(strings.TrimPrefix(string(text), "\ufeff"), "\r\n")
+	text, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), text) // It replaces what it cannot decode.
+	password := strings.TrimRight(string(text), "\r\n")
 	if password == "" {
 		return nil, fmt.Errorf("%s %w", l.PasswordFile, errEmptyPassword)
 	}

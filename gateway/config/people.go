@@ -3,11 +3,10 @@ package config
 // This file reads the people file, with which the embedded book of a new region starts.
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
-
-	"golang.org/x/text/transform"
 
 	"gongji/gateway/internal/support/textfile"
 )
@@ -40,19 +39,14 @@ type Person struct {
 // the fields is checked where it is imported. No error quotes the file. Errors: ErrInvalid, the
 // file system's.
 func LoadPeople(path string) (People, error) {
-	f, err := textfile.Open(path, peopleBytesMax)
-	if err != nil {
-		return People{}, fmt.Errorf("config: people file: %w", err)
-	}
-	defer func() { _ = f.Close() }()   // it was only read
-	encoded, err := textfile.Detect(f) // the file is in the encoding in which it was saved
+	text, err := textfile.Read(path, peopleBytesMax)
 	if err == nil {
-		_, err = f.Seek(0, io.SeekStart)
+		text, err = textfile.DecodeText(text)
 	}
 	if err != nil {
 		return People{}, fmt.Errorf("config: people file: %w", err)
 	}
-	return ReadPeople(transform.NewReader(f, encoded.Decoder()))
+	return ReadPeople(bytes.NewReader(text))
 }
 
 // ReadPeople is LoadPeople of an open file in UTF-8.

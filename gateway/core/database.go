@@ -17,6 +17,9 @@ import (
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/support/telemetry"
 	"gongji/gateway/internal/support/textfile"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // closingCore is a core system with its connections.
@@ -97,7 +100,8 @@ func readSecret(field, path string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("core: %s: %w", field, err)
 	}
-	return strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff")), nil // Notepad may write a byte order mark
+	text, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), text)
+	return strings.TrimSpace(string(text)), err
 }
 
 // Migration says how the adapter's tables are made.

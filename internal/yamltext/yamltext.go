@@ -14,6 +14,9 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"gongji/internal/bilingual"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // trapsMax keeps a message readable.
@@ -48,7 +51,8 @@ func Check(text []byte) error {
 
 // Find returns the first traps of a text in UTF-8, at most one for each line. The text need not be valid YAML.
 func Find(text []byte) []Trap {
-	lines := strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n")
+	text, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), text) // It replaces what it cannot decode.
+	lines := strings.Split(string(text), "\n")
 	var found []Trap
 	add := func(line int, character string) {
 		isNew := len(found) == 0 || found[len(found)-1].Line != line

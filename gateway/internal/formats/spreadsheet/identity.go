@@ -158,9 +158,15 @@ var maskedName = regexp.MustCompile(`某|\p{Han}([a-z]|x+)($|\p{Han})|^([a-z]|x+
 // latinGarble is what GBK looks like when it is read as Windows-1252.
 var latinGarble = regexp.MustCompile(`[\x{a1}-\x{ff}]{4}`)
 
+// gbkAsUTF8 is what GBK looks like when it happens to be valid UTF-8: only characters of two bytes.
+var gbkAsUTF8 = regexp.MustCompile(`^[\x{80}-\x{7ff}]+$`)
+
 func isDamagedName(name string) bool {
 	if strings.ContainsAny(name, "?？*＊#&%\\¿") || strings.ContainsFunc(name, isStraySymbol) ||
 		!strings.ContainsFunc(name, unicode.IsLetter) || containsAny(name, []string{"锟斤", "斤拷", "烫烫", "屯屯屯"}) {
+		return true
+	}
+	if gbkAsUTF8.MatchString(name) {
 		return true
 	}
 	if western, err := charmap.Windows1252.NewEncoder().String(name); err == nil {

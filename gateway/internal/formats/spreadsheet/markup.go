@@ -37,13 +37,16 @@ var declaredCharset = regexp.MustCompile(
 func decodeMarkup(open opener, label string) (opener, error) {
 	const sampleSize = 16 << 20
 	sample := func() io.Reader { return io.LimitReader(open(), sampleSize) }
-	detected, err := textfile.Detect(sample())
+	detected, err := textfile.Detect(open())
 	if err != nil {
 		return nil, fmt.Errorf("spreadsheet: %w", err)
 	}
 	head, _ := io.ReadAll(io.LimitReader(open(), probeSize)) // Detect has read this without an error
 	if m := declaredCharset.FindSubmatch(head); m != nil {
 		label = string(m[1])
+	}
+	if detected == textfile.Unicode && isAmbiguous(sample()) {
+		detected = textfile.GB18030 // The declaration decides.
 	}
 	decoder := detected.Decoder
 	if declared, unknown := htmlindex.Get(cmp.Or(label, "utf-8")); detected == textfile.GB18030 && unknown == nil {
@@ -56,6 +59,11 @@ func decodeMarkup(open opener, label string) (opener, error) {
 		}
 	}
 	return func() io.Reader { return transform.NewReader(open(), decoder()) }, nil
+}
+
+func isAmbiguous(text io.Reader) bool {
+	data, _ := io.ReadAll(text) // Detect has read this without an error.
+	return errors.Is(textfile.Check(data), textfile.ErrAmbiguous)
 }
 
 // isValid reports whether a text can be decoded without losing a character.

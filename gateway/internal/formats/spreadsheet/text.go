@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/text/transform"
 
@@ -69,13 +70,25 @@ func readText(file *io.SectionReader, o Options) (*Table, error) {
 		}
 	}
 	s := &textSource{rows: newSplitter(decode(), comma)}
-	t := &Table{source: s, options: o, about: About{Format: "CSV", Encoding: encoded.String()}}
+	t := &Table{source: s, options: o, about: About{Format: "CSV", Encoding: nameEncoding(encoded, open())}}
 	if comma == '\t' {
 		t.about.Format = "TSV"
 	}
 	err = t.findHeader()
+	if t.problem != nil && encoded == textfile.GB18030 && bytes.ContainsRune(head, utf8.RuneError) {
+		t.problem = fmt.Errorf("%w: %w", ErrFile, textfile.ErrText) // One broken byte of UTF-8 garbles all headings.
+	}
 	t.layout.strict, t.layout.commas = true, comma == ','
 	return t, cmp.Or(err, t.problem)
+}
+
+// nameEncoding tells UTF-8 from UTF-16 by the first byte, because the summary of a file shows that name.
+func nameEncoding(c textfile.Charset, text io.Reader) string {
+	var first [1]byte
+	if _, _ = text.Read(first[:]); c == textfile.GB18030 { // Detect has read the byte without an error.
+		return string(c)
+	}
+	return cmp.Or(map[byte]string{0xff: "UTF-16LE", 0xfe: "UTF-16BE"}[first[0]], "UTF-8")
 }
 
 // lineCounter counts the line ends that pass through it.

@@ -1,29 +1,33 @@
 package spreadsheet
 
-// This file reads a web archive (MHTML): a mail message with one page for each sheet. Package multipart is not used,
-// because a page is read more than once, and the list of sheets may follow them.
+// This file reads a web archive (MHTML): a mail message with one page for each sheet.
 
 import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"compress/flate"
 	"encoding/base64"
 	"errors"
 	"io"
+	"mime/multipart"
 	"mime/quotedprintable"
+	"net/mail"
+	"net/textproto"
 	"path"
 	"regexp"
 	"strconv"
 	"strings"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 var (
 	archiveStart    = regexp.MustCompile(`(?i)^(mime-version|content-type|from|subject|date|x-document-type):`)
 	archiveType     = regexp.MustCompile(`(?im)^\s*content-type:\s*(multipart/|text/html)`)
-	archiveBoundary = regexp.MustCompile(`(?i)\bboundary\s*=\s*(?:"([^"\r\n]+)"|([^\s;]+))`)
 	archiveCharset  = regexp.MustCompile(`(?i)\bcharset\s*=\s*"?([\w-]+)`)
-	archiveHeader   = regexp.MustCompile(`(?im)^[ \t]*content-([a-z-]+):[ \t]*([^\r\n]*)`)
-	blankLine       = regexp.MustCompile(`\n[ \t]*\r?\n`)
+	archiveBoundary = regexp.MustCompile(`(?i)\bboundary\s*=\s*(?:"([^"\r\n]+)"|([^\s;]+))`)
 )
 
 // archivePart is a file in an archive.
@@ -32,70 +36,77 @@ type archivePart struct {
 	open                opener
 }
 
-// splitArchive returns the parts of an archive, each with its header.
-func splitArchive(file *io.SectionReader, head string) ([]*io.SectionReader, error) {
+// readParts returns the pages and styles of an archive. They are kept in memory, because a page is read more than once,
+// and the styles may follow it.
+func (a *archive) readParts(file *io.SectionReader, head string) ([]archivePart, error) {
+	text := transform.NewReader(openSection(file)(), unicode.BOMOverride(transform.Nop))
 	m := archiveBoundary.FindStringSubmatch(head)
-	if m == nil {
-		return []*io.SectionReader{file}, nil
-	}
-	var parts []*io.SectionReader
-	lines, boundary := bufio.NewReaderSize(openSection(file)(), probeSize), []byte("--"+m[1]+m[2])
-	for start, at := int64(-1), int64(0); len(parts) <= partsMax; {
-		line, err := lines.ReadSlice('\n')
-		rest, isBoundary := bytes.CutPrefix(bytes.TrimSpace(line), boundary)
-		if isBoundary && (len(rest) == 0 || string(rest) == "--") {
-			if start >= 0 {
-				parts = append(parts, io.NewSectionReader(file, start, at-start))
-			}
-			if start = at + int64(len(line)); len(rest) > 0 {
-				return parts, nil
-			}
+	if m == nil { // The archive is a single page.
+		message, err := mail.ReadMessage(text)
+		if err != nil {
+			return nil, errBadArchive()
 		}
-		if at += int64(len(line)); err != nil && !errors.Is(err, bufio.ErrBufferFull) {
+		part, err := a.keepPart(textproto.MIMEHeader(message.Header), message.Body)
+		return []archivePart{part}, err
+	}
+	var parts []archivePart
+	for r := multipart.NewReader(text, m[1]+m[2]); len(parts) <= partsMax; {
+		next, err := r.NextRawPart()
+		switch {
+		case err == io.EOF && endsWith(file, "--"+m[1]+m[2]+"--"): //nolint:errorlint // A wrapped io.EOF is a cut.
+			return parts, nil
+		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 			return nil, errCutOff()
+		case err != nil:
+			return nil, errBadArchive()
+		}
+		part, err := a.keepPart(next.Header, next)
+		if parts = append(parts, part); err != nil {
+			return nil, err
 		}
 	}
 	return nil, errTooLarge()
 }
 
-func readArchivePart(section *io.SectionReader) (archivePart, error) {
-	const headerMax = 4096
-	head := make([]byte, headerMax)
-	n, _ := section.ReadAt(head, 0) // a part that cannot be read has no header
-	end := blankLine.FindIndex(head[:n])
-	if end == nil {
-		return archivePart{}, errBadArchive()
-	}
-	header := map[string]string{}
-	for _, m := range archiveHeader.FindAllStringSubmatch(string(head[:end[0]]), -1) {
-		header[strings.ToLower(m[1])] = strings.ToLower(strings.TrimSpace(m[2]))
-	}
-	p := archivePart{name: pageName(cmp.Or(header["location"], header["id"])), kind: header["type"]}
-	if m := archiveCharset.FindSubmatch(head[:end[0]]); m != nil {
-		p.charset = string(m[1])
-	}
-	stored := openSection(io.NewSectionReader(section, int64(end[1]), section.Size()-int64(end[1])))
-	p.open = func() io.Reader {
-		switch header["transfer-encoding"] {
-		case "base64":
-			return archiveReader{base64.NewDecoder(base64.StdEncoding, stored())}
-		case "quoted-printable":
-			return archiveReader{quotedprintable.NewReader(bufio.NewReaderSize(stored(), int(min(section.Size(), lineMax))))}
-		}
-		return stored()
-	}
-	return p, nil
+// endsWith looks for the closing boundary, because package multipart also returns io.EOF for a cut within a header.
+func endsWith(file *io.SectionReader, boundary string) bool {
+	tail, err := io.ReadAll(io.NewSectionReader(file, max(file.Size()-probeSize, 0), probeSize))
+	return err == nil && bytes.Contains(tail, []byte(boundary))
 }
 
-// archiveReader explains the errors of a part's encoding.
-type archiveReader struct{ io.Reader }
-
-func (r archiveReader) Read(p []byte) (int, error) {
-	n, err := r.Reader.Read(p)
-	if err != nil && !errors.Is(err, io.EOF) {
-		err = errBadArchive()
+// keepPart decodes a part, and compresses it if it is text.
+func (a *archive) keepPart(header textproto.MIMEHeader, body io.Reader) (archivePart, error) {
+	p := archivePart{
+		name: pageName(cmp.Or(header.Get("Content-Location"), header.Get("Content-Id"))),
+		kind: strings.ToLower(header.Get("Content-Type")),
 	}
-	return n, err
+	if m := archiveCharset.FindStringSubmatch(p.kind); m != nil {
+		p.charset = m[1]
+	}
+	if !strings.HasPrefix(p.kind, "text/") {
+		return p, nil
+	}
+	switch strings.ToLower(header.Get("Content-Transfer-Encoding")) {
+	case "base64":
+		body = base64.NewDecoder(base64.StdEncoding, body)
+	case "quoted-printable": // Exports write lines of any length, and may end with a soft line break.
+		a.lines.Reset(io.MultiReader(body, strings.NewReader("\r\n")))
+		body = quotedprintable.NewReader(a.lines)
+	}
+	var packed bytes.Buffer
+	a.book.packer.Reset(&packed)
+	_, err := io.Copy(a.book.packer, io.LimitReader(body, FileMax))
+	p.open = func() io.Reader { return flate.NewReader(bytes.NewReader(packed.Bytes())) }
+	switch err = cmp.Or(err, a.book.packer.Close()); {
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return p, errCutOff()
+	case err != nil:
+		return p, errBadArchive()
+	}
+	if a.kept += packed.Len(); a.kept > stringsMax {
+		return p, errTooLarge()
+	}
+	return p, nil
 }
 
 func errBadArchive() error {
@@ -116,7 +127,9 @@ type archive struct {
 	names  []string // of the pages with a table, in their order
 	pages  map[string]archivePage
 	listed []listedPage
-	work   int // bytes of styles that were parsed for all pages
+	lines  *bufio.Reader // of the part that is being decoded
+	kept   int           // bytes of the compressed parts
+	work   int           // bytes of styles that were parsed for all pages
 }
 
 type archivePage struct {
@@ -125,17 +138,17 @@ type archivePage struct {
 }
 
 func readWebArchive(file *io.SectionReader, head string) (book, error) {
-	sections, err := splitArchive(file, head)
-	if err = cmp.Or(err, checkRowTags(file, "<tr", "<TR")); err != nil {
+	if err := checkRowTags(file, "<tr", "<TR"); err != nil {
 		return nil, err
 	}
-	a := &archive{book: newStoredBook("MHTML"), pages: map[string]archivePage{}}
+	a := &archive{book: newStoredBook("MHTML"), pages: map[string]archivePage{}, lines: bufio.NewReaderSize(nil, lineMax)}
+	parts, err := a.readParts(file, head)
+	if err != nil {
+		return nil, err
+	}
 	var pages []archivePart
-	for _, section := range sections {
-		part, failed := readArchivePart(section)
+	for _, part := range parts {
 		switch {
-		case failed != nil:
-			return nil, failed
 		case strings.HasPrefix(part.kind, "text/html"):
 			pages = append(pages, part)
 		case strings.HasPrefix(part.kind, "text/css"):

@@ -4,164 +4,81 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"regexp"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/runes"
 	"golang.org/x/text/transform"
 
 	"gongji/internal/bilingual"
 )
 
-// Charset is an encoding of text.
-type Charset int
+// Charset is an encoding of text, by the name that people know.
+type Charset string
 
 // The encodings that are read.
 const (
-	UTF8 Charset = iota
-	UTF16LE
-	UTF16BE
-	GB18030
+	Unicode Charset = "Unicode" // UTF-8, or UTF-16 with a byte order mark
+	GB18030 Charset = "GB18030 (GBK)"
 )
 
-// charsets has the name and the implementation of each encoding.
-var charsets = [...]struct {
-	name     string
-	encoding encoding.Encoding
-}{
-	UTF8:    {"UTF-8", unicode.UTF8BOM},
-	UTF16LE: {"UTF-16LE", unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)},
-	UTF16BE: {"UTF-16BE", unicode.UTF16(unicode.BigEndian, unicode.UseBOM)},
-	GB18030: {"GB18030 (GBK)", simplifiedchinese.GB18030},
-}
-
-// String is the name that people know.
-func (c Charset) String() string { return charsets[c].name }
-
-// Decoder turns text of the encoding into UTF-8 without a byte-order mark. What cannot be decoded becomes U+FFFD.
+// Decoder turns text of the encoding into UTF-8 without a byte order mark. What cannot be decoded becomes U+FFFD.
 func (c Charset) Decoder() transform.Transformer {
 	if c == GB18030 {
 		return newGBKDecoder()
 	}
-	return charsets[c].encoding.NewDecoder()
+	return transform.Chain(unicode.BOMOverride(transform.Nop), runes.ReplaceIllFormed())
 }
 
-// ErrText: a small text is in none of the encodings.
-var ErrText = bilingual.Errorf("textfile: the text is not UTF-8, UTF-16 or GBK: save it as UTF-8",
-	"文本既不是UTF-8、UTF-16，也不是GBK编码：请另存为UTF-8")
+// Detect reads a text until it knows the encoding. A text without a byte order mark is GB18030 unless it is valid
+// UTF-8. Errors are those of r.
+func Detect(r io.Reader) (Charset, error) {
+	_, err := io.Copy(io.Discard, transform.NewReader(r, unicode.BOMOverride(encoding.UTF8Validator)))
+	if errors.Is(err, encoding.ErrInvalidUTF8) {
+		return GB18030, nil
+	}
+	return Unicode, err
+}
 
-// DecodeText decodes a whole small text, such as a file of configuration. Text that is UTF-8 comes back as it is,
-// without its byte-order mark. Errors: ErrText.
+// Errors of texts.
+var (
+	ErrText = bilingual.Errorf("textfile: the text is not UTF-8, UTF-16 or GBK: save it as UTF-8",
+		"文本既不是UTF-8、UTF-16，也不是GBK编码：请另存为UTF-8")
+	ErrUnmarked = bilingual.Errorf("textfile: the text is UTF-16 without a byte order mark: save it as UTF-8",
+		"文本是不带字节顺序标记的UTF-16编码：请另存为UTF-8")
+	ErrAmbiguous = bilingual.Errorf("textfile: the text may be UTF-8 or GBK: save it as UTF-8 with a byte order mark",
+		"无法判断文本是UTF-8还是GBK编码：请另存为带BOM的UTF-8")
+)
+
+var unmarkedUTF16 = regexp.MustCompile(`\x00[0-9A-Za-z]\x00[0-9A-Za-z]\x00`)
+
+// Check returns ErrUnmarked or ErrAmbiguous for a text, or the beginning of one, that Detect would get wrong. A few
+// characters of GBK are often also valid UTF-8, where they are letters of other alphabets.
+func Check(text []byte) error {
+	highest := rune(0)
+	for _, r := range string(text) {
+		highest = max(highest, r) // An invalid byte counts as U+FFFD.
+	}
+	switch {
+	case !bytes.HasPrefix(text, []byte{0xff}) && !bytes.HasPrefix(text, []byte{0xfe}) && unmarkedUTF16.Match(text):
+		return ErrUnmarked
+	case highest > 0xff && utf8.RuneLen(highest) == 2:
+		return ErrAmbiguous
+	}
+	return nil
+}
+
+// DecodeText decodes a whole small text, such as a file of configuration. Errors: ErrText and those of Check.
 func DecodeText(data []byte) ([]byte, error) {
-	c, err := Detect(bytes.NewReader(data))
-	if err != nil {
+	if err := Check(data); err != nil {
 		return nil, err
 	}
-	if c == UTF8 {
-		return bytes.TrimPrefix(data, []byte("\xef\xbb\xbf")), nil
-	}
+	c, _ := Detect(bytes.NewReader(data)) // Reading from memory cannot fail.
 	out, _, err := transform.Bytes(c.Decoder(), data)
-	if err != nil || bytes.ContainsRune(out, utf8.RuneError) {
+	if err != nil || bytes.ContainsRune(out, utf8.RuneError) && !utf8.Valid(data) {
 		return nil, ErrText
 	}
 	return out, nil
-}
-
-// headSize is how much of a text shows whether it is UTF-16 without a mark.
-const headSize = 4096
-
-// Detect reads a text to its end and says in which encoding it is. It keeps nothing of it. Errors are those of r.
-func Detect(r io.Reader) (Charset, error) {
-	head := make([]byte, headSize)
-	n, err := io.ReadFull(r, head)
-	if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) && !errors.Is(err, io.EOF) {
-		return UTF8, err
-	}
-	head = head[:n]
-	if c, sure := detectMark(head); sure {
-		return c, nil
-	}
-	s := &sequences{}
-	s.countSequences(head)
-	buf := make([]byte, 64<<10)
-	for err == nil {
-		n, err = r.Read(buf)
-		s.countSequences(buf[:n])
-	}
-	if !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
-		return UTF8, err
-	}
-	return s.likelyCharset(), nil
-}
-
-// detectMark looks for a byte-order mark, and for the zeros that stand in every other byte of UTF-16 without one.
-// A single zero is a stray character.
-func detectMark(head []byte) (Charset, bool) {
-	switch {
-	case bytes.HasPrefix(head, []byte("\xef\xbb\xbf")):
-		return UTF8, true
-	case bytes.HasPrefix(head, []byte("\xff\xfe")):
-		return UTF16LE, true
-	case bytes.HasPrefix(head, []byte("\xfe\xff")):
-		return UTF16BE, true
-	}
-	zeros := [2]int{}
-	for i, b := range head {
-		if b == 0 {
-			zeros[i%2]++
-		}
-	}
-	switch {
-	case zeros[1] > 1 && zeros[0]*8 < zeros[1]:
-		return UTF16LE, true
-	case zeros[0] > 1 && zeros[1]*8 < zeros[0]:
-		return UTF16BE, true
-	}
-	return UTF8, false
-}
-
-// sequences counts the sequences of UTF-8 in a text: good ones of two bytes, good longer ones, and bytes that belong to
-// none.
-type sequences struct {
-	two, long, bad int
-	rest           []byte // the beginning of a sequence at the end of a piece
-}
-
-func (s *sequences) countSequences(piece []byte) {
-	data := piece
-	if len(s.rest) > 0 {
-		data = append(s.rest, piece...)
-		s.rest = nil
-	}
-	for len(data) > 0 {
-		if data[0] < utf8.RuneSelf {
-			data = data[1:]
-			continue
-		}
-		if !utf8.FullRune(data) {
-			s.rest = bytes.Clone(data)
-			return
-		}
-		r, size := utf8.DecodeRune(data)
-		switch {
-		case r == utf8.RuneError && size == 1:
-			s.bad++
-		case size == 2 && r > 0xff: // not the signs of Latin-1, as the separator in names
-			s.two++
-		case size > 2:
-			s.long++
-		}
-		data = data[size:]
-	}
-}
-
-// likelyCharset decides between UTF-8 and GBK. Some pairs of bytes in GBK are also valid in UTF-8, as letters that no
-// Chinese file has without any Chinese character. One broken byte does not turn UTF-8 into GBK.
-func (s *sequences) likelyCharset() Charset {
-	bad := s.bad + len(s.rest)
-	if bad == 0 && (s.two == 0 || s.long > 0) || s.long > 10*bad && s.long > s.two {
-		return UTF8
-	}
-	return GB18030
 }

@@ -34,19 +34,16 @@ func TestEncodings(t *testing.T) {
 		want textfile.Charset
 		text string
 	}{
-		"utf-8":                 {text, textfile.UTF8, text},
-		"utf-8 with a mark":     {"\ufeff" + text, textfile.UTF8, text},
-		"ascii":                 {"a: 1\n", textfile.UTF8, "a: 1\n"},
-		"empty":                 {"", textfile.UTF8, ""},
-		"one sign of Latin-1":   {"name\nJosé·Li\n", textfile.UTF8, "name\nJosé·Li\n"},
-		"gbk":                   {encodeText(t, simplifiedchinese.GBK, text), textfile.GB18030, text},
-		"gb18030, four bytes":   {encodeText(t, simplifiedchinese.GB18030, text+"𠮷"), textfile.GB18030, text + "𠮷"},
-		"gbk, two characters":   {encodeText(t, simplifiedchinese.GBK, english), textfile.GB18030, english},
-		"gbk that reads as 耐":   {encodeText(t, simplifiedchinese.GBK, "name\n摹模\n"), textfile.GB18030, "name\n摹模\n"},
-		"utf-16le with a mark":  {encodeText(t, unicode.UTF16(little, unicode.UseBOM), text), textfile.UTF16LE, text},
-		"utf-16be with a mark":  {encodeText(t, unicode.UTF16(big, unicode.UseBOM), text), textfile.UTF16BE, text},
-		"utf-16le without mark": {encodeText(t, unicode.UTF16(little, unicode.IgnoreBOM), text), textfile.UTF16LE, text},
-		"utf-16be without mark": {encodeText(t, unicode.UTF16(big, unicode.IgnoreBOM), text), textfile.UTF16BE, text},
+		"utf-8":                {text, textfile.Unicode, text},
+		"utf-8 with a mark":    {"\ufeff" + text, textfile.Unicode, text},
+		"ascii":                {"a: 1\n", textfile.Unicode, "a: 1\n"},
+		"empty":                {"", textfile.Unicode, ""},
+		"one sign of Latin-1":  {"name\nJosé·Li\n", textfile.Unicode, "name\nJosé·Li\n"},
+		"gbk":                  {encodeText(t, simplifiedchinese.GBK, text), textfile.GB18030, text},
+		"gb18030, four bytes":  {encodeText(t, simplifiedchinese.GB18030, text+"𠮷"), textfile.GB18030, text + "𠮷"},
+		"gbk, two characters":  {encodeText(t, simplifiedchinese.GBK, english), textfile.GB18030, english},
+		"utf-16le with a mark": {encodeText(t, unicode.UTF16(little, unicode.UseBOM), text), textfile.Unicode, text},
+		"utf-16be with a mark": {encodeText(t, unicode.UTF16(big, unicode.UseBOM), text), textfile.Unicode, text},
 	} {
 		got, err := textfile.Detect(iotest.OneByteReader(strings.NewReader(c.data)))
 		if err != nil || got != c.want {
@@ -63,15 +60,20 @@ func TestEncodings(t *testing.T) {
 	}
 }
 
-// One byte that a bad copy has spoiled does not turn a whole file of UTF-8 into another encoding.
-func TestOneBrokenByte(t *testing.T) {
+// TestDoubtfulTextsAreRejected: what the decoder would misread gets an error that names the cause.
+func TestDoubtfulTextsAreRejected(t *testing.T) {
 	t.Parallel()
-	data := strings.Repeat("买买提·吐尔逊\n", 10_000) + "张\xff三\n"
-	if got, err := textfile.Detect(strings.NewReader(data)); err != nil || got != textfile.UTF8 {
-		t.Errorf("%v, %v", got, err)
-	}
-	if _, err := textfile.DecodeText([]byte("\xff\xff\xff")); !errors.Is(err, textfile.ErrText) {
-		t.Errorf("what is no text is read: %v", err)
+	for data, want := range map[string]error{
+		"\xff\xff\xff": textfile.ErrText,
+		strings.Repeat("买买提·吐尔逊\n", 100) + "张\xff三\n": textfile.ErrText,
+		"\ufeff张\xff三": textfile.ErrText,
+		encodeText(t, simplifiedchinese.GBK, "name\n摹模\n"):                                     textfile.ErrAmbiguous,
+		encodeText(t, unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), "姓名\n张三,110101"): textfile.ErrUnmarked,
+		encodeText(t, unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), "region: 110000"):   textfile.ErrUnmarked,
+	} {
+		if got, err := textfile.DecodeText([]byte(data)); !errors.Is(err, want) {
+			t.Errorf("%.30q is read as %.30q, %v", data, got, err)
+		}
 	}
 }
 

@@ -266,7 +266,7 @@ func voteForUTF8(text []byte) int {
 
 func chooseDecoder(votes int) transform.Transformer {
 	if votes > 0 {
-		return textfile.UTF8.Decoder()
+		return textfile.Unicode.Decoder()
 	}
 	return textfile.GB18030.Decoder()
 }
