@@ -102,7 +102,8 @@ func (c *chaosCommand) reportDrill(ctx context.Context, s outputStreams, self st
 	report, err := chaos.RunDrill(ctx, chaos.DrillOptions{
 		Steps: steps, Lasting: c.Lasting, Outside: c.Outside,
 		Runner: runner.Options{
-			Dir: c.Data, Plan: topology.Plan{BasePort: c.BasePort}, Progress: s.err, Self: self, Gateway: runGateway,
+			Dir: c.Data, Plan: topology.Plan{BasePort: c.BasePort}, Progress: s.err, Self: self,
+			Gateway: newGatewayRunner(c.Data),
 		},
 		Books: func(session topology.Session) check.Federation {
 			return checkFederation(c.Data, session, auditSource(session))

@@ -3,17 +3,17 @@ package command
 // This file makes what the commands need from session.json: clients, and the source of the books.
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"strings"
 	"time"
 
 	"gongji/gateway/client"
-	gateway "gongji/gateway/command"
 	"gongji/testnet/check"
 	"gongji/testnet/cores"
+	"gongji/testnet/internal/programs"
 	"gongji/testnet/topology"
 )
 
@@ -50,14 +50,24 @@ func checkRegions(session topology.Session) []check.Region {
 	return out
 }
 
-// runGateway runs the gateway's own command line, as an operator would.
-func runGateway(ctx context.Context, args ...string) error {
-	var said bytes.Buffer
-	program := gateway.Program{Stdout: &said, Stderr: &said}
-	if err := program.Run(ctx, args); err != nil {
-		return fmt.Errorf("testnet: gateway %s: %w: %s", strings.Join(args[:2], " "), err, said.String())
+// newGatewayRunner returns a function that runs the gateway's own command line, as an operator would. If the program
+// has to be built, that happens at the first call, into the data folder dir.
+func newGatewayRunner(dir string) func(ctx context.Context, args ...string) error {
+	program := ""
+	return func(ctx context.Context, args ...string) error {
+		var err error
+		if program == "" {
+			if program, err = programs.Find(ctx, "gongji/gateway", dir); err != nil {
+				return err
+			}
+		}
+		command := exec.CommandContext(ctx, program, args...) //nolint:gosec // The testnet chooses the arguments.
+		command.Env = []string{}                              // The user's profiles must not apply.
+		if said, err := command.CombinedOutput(); err != nil {
+			return fmt.Errorf("testnet: gateway %s: %w: %s", strings.Join(args[:2], " "), err, said)
+		}
+		return nil
 	}
-	return nil
 }
 
 func auditSource(session topology.Session) *check.HTTP {

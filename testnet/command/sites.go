@@ -40,7 +40,7 @@ func (c *sitesCommand) Run(ctx context.Context, s outputStreams) error {
 		return err
 	}
 	err = chaos.MeasureSites(ctx, chaos.SiteOptions{
-		Runner: runner.Options{Dir: dir, Plan: plan, Progress: s.err, Self: self, Gateway: runGateway},
+		Runner: runner.Options{Dir: dir, Plan: plan, Progress: s.err, Self: self, Gateway: newGatewayRunner(dir)},
 		Rounds: c.Rounds, Window: c.Window,
 		Connect: func() (load.Options, func(), error) { return loadOptions(dir, s) },
 	}, s.out)

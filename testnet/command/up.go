@@ -85,7 +85,7 @@ func (u *upCommand) Run(ctx context.Context, s outputStreams) error {
 			BasePort: u.BasePort, Kafka: u.Kafka, LoadAccounts: u.LoadAccounts, Cores: u.Cores, Sandbox: u.Sandbox,
 			Platform: !u.Sandbox, Database: u.Database,
 		},
-		Gateway: runGateway, Device: sdf,
+		Gateway: newGatewayRunner(dir), Device: sdf,
 	})
 	running, stop := context.WithCancel(ctx)
 	defer stop()

@@ -27,6 +27,7 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/config"
 	"gongji/gateway/usage"
+	"gongji/testnet/internal/programs"
 	"gongji/testnet/poll"
 	"gongji/testnet/topology"
 )
@@ -75,7 +76,7 @@ func New(ctx context.Context, dir string, o Options) (*Modules, error) {
 	if m.temporary, err = os.MkdirTemp("", "sdf"); err != nil {
 		return nil, err
 	}
-	if m.program, err = findProgram(ctx, m.temporary); err != nil {
+	if m.program, err = programs.Find(ctx, "gongji/crypto/cmd/"+programName, m.temporary); err != nil {
 		return nil, errors.Join(err, m.Close())
 	}
 	return m, nil

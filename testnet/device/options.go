@@ -1,15 +1,13 @@
 package device
 
-// This file reads the user's settings, and finds gateway-sdf.
+// This file reads the user's settings.
 
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"errors"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 
 	"go.yaml.in/yaml/v3"
@@ -93,27 +91,4 @@ func readYAML(path string, settings topology.Settings) error {
 		return usage.Errorf("%s must contain one document of at most 64 KiB", path)
 	}
 	return nil
-}
-
-// findProgram prefers a gateway-sdf of the testnet's own version: the one beside it, or one that it builds into dir.
-func findProgram(ctx context.Context, dir string) (string, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return "", err
-	}
-	if beside, failed := exec.LookPath(filepath.Join(filepath.Dir(self), programName)); failed == nil {
-		return beside, nil
-	}
-	//nolint:gosec // The folder is the testnet's own.
-	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", dir,
-		"gongji/crypto/cmd/"+programName)
-	out, err := build.CombinedOutput()
-	if err == nil {
-		return filepath.Join(dir, programName), nil
-	}
-	if installed, failed := exec.LookPath(programName); failed == nil {
-		return installed, nil
-	}
-	return "", usage.Errorf("failed to find or build gateway-sdf (%w); "+
-		"put it beside testnet or on the PATH, or run this command in the repository:\n%s", err, bytes.TrimSpace(out))
 }
