@@ -32,8 +32,6 @@ kafka:                      # The connection to Kafka, which carries all message
   # defaults
   create_topics: false      # If true, creates the missing topics that this region uses.
   replicas: 1               # Replication factor of the topics that this node creates.
-  pair_topics: []           # Peers with which this region keeps pair topics instead of inboxes. They must list it too
-                            # (docs/kafka.md#keep-pair-topics-for-isolation).
   tls:                      # TLS to the brokers (docs/kafka.md#configure-the-region). Off if all fields are empty. The
                             # files are reloaded when they change.
     ca_file: ""             # CA certificates of the brokers. If empty, the system's CAs are used.
@@ -215,10 +213,6 @@ tuning:                     # Sizes and limits. There is no setting that disable
 timing:                     # This node's timeouts. The protocol fixes the timeouts of holds and payments.
   election: 1s              # A follower starts an election after this time without a heartbeat.
   resend_after: 1s          # An unacknowledged message is resent after this time.
-  heartbeat: 1s             # Interval of heartbeats on a pair topic when there is no other traffic
-                            # (docs/operations/earlier-releases.md#pair-topics).
-  unreachable_after: 5s     # A peer region without an inbox is unreachable after this time without a message
-                            # (docs/operations/earlier-releases.md#pair-topics).
   query_timeout: 3s         # Timeout for a lookup in the beneficiary's home region.
   drain: 5s                 # After SIGTERM, the node keeps serving while requests arrive, for at most this time.
   shutdown: 5s              # Time allowed for requests in progress to finish.

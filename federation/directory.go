@@ -113,7 +113,6 @@ type Directory struct {
 type memberIndex struct {
 	member *Member
 	keys   map[string]Key
-	lanes  []Lane
 }
 
 // window is the first and last open day of a pair, counted from 1970-01-01.
@@ -213,10 +212,6 @@ func (d *Directory) PairOpen(a, b Region, day time.Time) bool {
 	n := dayNumber(day.Add(chinaOffset))
 	return n >= w.from && n <= w.until
 }
-
-// Lanes returns the lanes between self and every region that it has a pair entry with, regardless of its dates.
-// Peers are sorted by code. For each peer, the outgoing lane comes before the incoming lane. See also Peers and Routes.
-func (d *Directory) Lanes(self Region) []Lane { return slices.Clone(d.members[self].lanes) }
 
 // dayNumber returns the UTC day of t, counted from 1970-01-01. t must not be before that date.
 func dayNumber(t time.Time) int { return int(t.Unix() / secondsADay) }
@@ -334,19 +329,14 @@ func (d *Directory) addAliases() error {
 	return nil
 }
 
-// addPair is called in the order of the pairs, so each member's lanes are sorted by peer.
 func (d *Directory) addPair(p Pair) error {
-	a, okA := d.members[p.A]
-	b, okB := d.members[p.B]
+	_, okA := d.members[p.A]
+	_, okB := d.members[p.B]
 	w, ok := pairWindow(p)
 	if !okA || !okB || p.A >= p.B || !ok {
 		return refuse(RefusedMalformed, "pair "+string(p.A)+" "+string(p.B))
 	}
 	d.pairs[Lane{From: p.A, To: p.B}] = w
-	there, back := Lane{From: p.A, To: p.B}, Lane{From: p.B, To: p.A}
-	a.lanes = append(a.lanes, there, back)
-	b.lanes = append(b.lanes, back, there)
-	d.members[p.A], d.members[p.B] = a, b
 	return nil
 }
 

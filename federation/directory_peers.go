@@ -31,21 +31,30 @@ func (d *Directory) Peers(self Region) []Region {
 	return peers
 }
 
-// Routes returns the topics that self needs: its own inbox, the inboxes of its peers, and both lanes with every peer
-// that it does not reach through an inbox.
+// Routes returns the inboxes that self uses, beginning with its own. It returns none if self has no inbox.
 func (d *Directory) Routes(self Region) []Lane {
-	var routes []Lane
-	if d.HasInbox(self) {
-		routes = append(routes, Inbox(self))
+	if !d.HasInbox(self) {
+		return nil
 	}
-	for _, peer := range d.Peers(self) {
-		if d.ByInbox(self, peer) {
-			routes = append(routes, Inbox(peer))
-		} else {
-			routes = append(routes, Lane{From: self, To: peer}, Lane{From: peer, To: self})
+	routes := []Lane{Inbox(self)}
+	for _, member := range d.data.Members {
+		if d.ByInbox(self, member.Code) {
+			routes = append(routes, Inbox(member.Code))
 		}
 	}
 	return slices.Clip(routes)
+}
+
+// ListWithoutInbox returns those among self and its peers that have no inbox, which a directory of release 0.6.0 or
+// earlier allows. No message reaches or leaves such a region. A region that has left is nobody's peer.
+func (d *Directory) ListWithoutInbox(self Region) []Region {
+	var lacking []Region
+	for _, m := range d.data.Members {
+		if !m.HasInbox() && (m.Code == self || d.HasPair(self, m.Code)) && d.Successor(m.Code) == m.Code {
+			lacking = append(lacking, m.Code)
+		}
+	}
+	return lacking
 }
 
 // isOpenWithoutEntry reports whether a pair that has no entry is open.

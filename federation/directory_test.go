@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -346,20 +347,12 @@ func TestDirectoryLookUps(t *testing.T) {
 			t.Errorf("%s and %s at %s: %v", c.a, c.b, c.at, got)
 		}
 	}
-	want := []federation.Lane{
-		{From: shanghai, To: beijing},
-		{From: beijing, To: shanghai},
-		{From: shanghai, To: fuzhou},
-		{From: fuzhou, To: shanghai},
-	}
-	if got := w.dir.Lanes(shanghai); fmt.Sprint(got) != fmt.Sprint(want) {
-		t.Errorf("lanes %v", got)
-	}
-	if got := w.dir.Lanes(away); len(got) != 0 {
-		t.Errorf("lanes of nobody's peer: %v", got)
-	}
-	if got := w.dir.Lanes("999999"); got != nil {
-		t.Errorf("lanes of a stranger: %v", got)
+	for self, want := range map[federation.Region][]federation.Region{
+		shanghai: {beijing, shanghai, fuzhou}, away: {away}, "999999": nil,
+	} {
+		if got := w.dir.ListWithoutInbox(self); !slices.Equal(got, want) {
+			t.Errorf("%s lacks the inboxes of %v", self, got)
+		}
 	}
 	for name, r := range map[string]federation.Region{"110000": beijing, "alias 310000": shanghai, "nobody": ""} {
 		if got, ok := w.dir.Resolve(name); got != r || ok != (r != "") {

@@ -68,23 +68,19 @@ type Region string
 // Valid reports whether the code has six digits.
 func (r Region) Valid() bool { return len(r) == 6 && strings.Trim(string(r), "0123456789") == "" }
 
-// Lane is one direction between two regions. Each lane has its own topic. A lane without a sender is an Inbox.
+// Lane is one direction between two regions. All lanes to a region share one topic, its Inbox.
 type Lane struct{ From, To Region }
 
 // DirectoryTopic is the compacted topic to which the federation authority publishes directories. All members read it,
 // and only the authority writes to it.
 const DirectoryTopic = "gongji.directory"
 
-// Topic returns the lane's topic, gongji.<from>.<to>. For an inbox it returns gongji.in.<to>, and for the
-// zero Lane it returns DirectoryTopic.
+// Topic returns the topic of the receiver's inbox, gongji.in.<to>. For the zero Lane it returns DirectoryTopic.
 func (l Lane) Topic() string {
 	if l == (Lane{}) {
 		return DirectoryTopic
 	}
-	if l.IsInbox() {
-		return InboxPrefix + string(l.To)
-	}
-	return "gongji." + string(l.From) + "." + string(l.To)
+	return InboxPrefix + string(l.To)
 }
 
 // Record is one record of a lane.
@@ -199,7 +195,7 @@ type Content struct {
 	Time     time.Time
 	ParcelID [IDSize]byte
 	Protocol uint16    // the highest protocol version that the sender supports
-	Messages []Message // at most ParcelMessagesMax (a parcel without messages is a heartbeat)
+	Messages []Message // at most ParcelMessagesMax (a parcel without messages is only an acknowledgment)
 }
 
 // Header is the signed part of a parcel.

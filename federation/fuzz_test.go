@@ -118,7 +118,7 @@ func FuzzDirectory(f *testing.F) {
 					t.Fatalf("key %s of %s is not found", k.ID, m.Code)
 				}
 			}
-			d.Lanes(m.Code)
+			d.ListWithoutInbox(m.Code)
 		}
 	})
 }

@@ -23,9 +23,6 @@ func Inbox(r Region) Lane { return Lane{To: r} }
 // members' permission to write to all inboxes covers it.
 func OfficeInbox() Lane { return Inbox("000000") }
 
-// IsInbox reports whether the lane is a region's inbox.
-func (l Lane) IsInbox() bool { return l.From == "" && l.To != "" }
-
 // MAC is the function for tags (HMAC-SM3). It is a parameter because this package imports only the standard library.
 type MAC func(key []byte, parts ...[]byte) [HashSize]byte
 

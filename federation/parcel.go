@@ -24,7 +24,7 @@ var (
 
 // Pack builds the bus record of a parcel from self to c.To. The parcel is signed with the Sealer's current key and
 // encrypted to the receiver's newest valid encryption key. The keys must be valid at c.Time. A Content without messages
-// (a heartbeat, or only an acknowledgment) contains nothing secret, so it is signed but not encrypted. Errors:
+// (only an acknowledgment) contains nothing secret, so it is signed but not encrypted. Errors:
 // ErrContent, ErrNoKey, ErrRecordTooLarge, and the Sealer's errors.
 func Pack(dir *Directory, s Sealer, self Region, c Content) ([]byte, error) {
 	if self == c.To {

@@ -167,7 +167,7 @@ func checkValidity(key Key, at time.Time) error {
 	return nil
 }
 
-// openContent decrypts the content. A heartbeat has no content and names no encryption key.
+// openContent decrypts the content. A parcel without messages has no content and names no encryption key.
 func openContent(s Sealer, h *Header, e *envelope) ([]Message, error) {
 	if h.Count == 0 {
 		if len(e.wrapped) > 0 || len(e.sealed) > 0 || h.SealKey != "" {

@@ -32,7 +32,7 @@ func makeLargeOverview() admin.Overview {
 		}
 		if i < 2 {
 			n.Pay = admin.Judgement{Level: admin.LevelDown, Why: admin.Words{ZH: "无响应", EN: "Not responding"}}
-			n.Route, n.Heard, n.HeldAway = admin.RoutePairTopics, o.At.Add(-time.Hour), "80.00"
+			n.Heard, n.HeldAway = o.At.Add(-time.Hour), "80.00"
 		}
 		o.Neighbours = append(o.Neighbours, n)
 	}

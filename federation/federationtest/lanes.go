@@ -13,6 +13,6 @@ func Lanes(firstDigit int) func() federation.Lane {
 	var n atomic.Int64
 	return func() federation.Lane {
 		to := firstDigit*100000 + int(n.Add(1))
-		return federation.Lane{From: Beijing, To: federation.Region(fmt.Sprintf("%06d", to%1000000))}
+		return federation.Inbox(federation.Region(fmt.Sprintf("%06d", to%1000000)))
 	}
 }

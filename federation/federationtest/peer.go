@@ -133,8 +133,7 @@ func (p *Peer) sendParcels(ctx context.Context) error {
 			if err != nil {
 				return fmt.Errorf("pack: %w", err)
 			}
-			lane := federation.Lane{From: p.self, To: p.other}
-			if p.bus.Publish(ctx, lane, record) != nil {
+			if p.bus.Publish(ctx, federation.Inbox(p.other), record) != nil {
 				break // the next tick goes back
 			}
 			sent, back = upTo, false
@@ -168,7 +167,7 @@ func (p *Peer) receiveParcels(ctx context.Context) error {
 	lane := federation.Lane{From: p.other, To: p.self}
 	offset := int64(0)
 	for ctx.Err() == nil {
-		records, next, err := p.bus.Fetch(ctx, lane, offset)
+		records, next, err := p.bus.Fetch(ctx, federation.Inbox(p.self), offset)
 		switch {
 		case errors.Is(err, federation.ErrRewound):
 			p.updateStats(func(s *PeerStats) { s.Rewound++ })

@@ -23,7 +23,7 @@ func TestMakeWaitsForEveryBroker(t *testing.T) {
 			c.KeepControl()
 			return r.ResponseKind(), nil, c.CurrentNode() == 1 && outdated.Add(-1) >= 0
 		})
-		needs := kafkabus.NeedsOf(lane.From, []federation.Lane{federation.Inbox(lane.From)}, "User:gongji", 1)
+		needs := kafkabus.NeedsOf(lane.From, "User:gongji", 1)
 
 		outdated.Store(3)
 		if err := bus.Make(t.Context(), needs); err != nil || outdated.Load() >= 0 {

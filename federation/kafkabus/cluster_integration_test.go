@@ -179,18 +179,18 @@ func (c *realCluster) checkSettings(ctx context.Context, t *testing.T) {
 // each attempt that a short timeout would make.
 func (c *realCluster) checkHungFollower(ctx context.Context, t *testing.T) {
 	t.Helper()
-	c.createTopic(ctx, t, lane, "", 1, 2)
+	c.createTopic(ctx, t, third, "", 1, 2)
 	bus, follower := newBus(t, kafkabus.Options{Brokers: []string{c.brokers[0].Addr()}}), c.brokers[1].Process()
-	mustWork(t, federationtest.Publish(ctx, bus, lane, []byte("first")))
+	mustWork(t, federationtest.Publish(ctx, bus, third, []byte("first")))
 	mustWork(t, follower.Signal(syscall.SIGSTOP))
-	mustWork(t, bus.Publish(ctx, lane, bytes.Repeat([]byte("x"), 100<<10)))
+	mustWork(t, bus.Publish(ctx, third, bytes.Repeat([]byte("x"), 100<<10)))
 	mustWork(t, follower.Signal(syscall.SIGCONT))
-	c.awaitLeader(ctx, t, lane, 1, 2)
+	c.awaitLeader(ctx, t, third, 1, 2)
 	end, err := c.client.ListOffsets(ctx, &kafka.ListOffsetsRequest{
-		Topics: map[string][]kafka.OffsetRequest{lane.Topic(): {kafka.LastOffsetOf(0)}},
+		Topics: map[string][]kafka.OffsetRequest{third.Topic(): {kafka.LastOffsetOf(0)}},
 	})
 	mustWork(t, err)
-	if n := end.Topics[lane.Topic()][0].LastOffset; n > 3 {
+	if n := end.Topics[third.Topic()][0].LastOffset; n > 3 {
 		t.Errorf("two records are stored in %d places", n)
 	}
 }

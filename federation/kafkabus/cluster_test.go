@@ -25,6 +25,9 @@ import (
 
 var inbox = federation.Inbox(lane.To)
 
+// third is a topic that the cluster does not have at first.
+var third = federation.Inbox(federationtest.Fuzhou)
+
 func mustWork(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {

@@ -132,15 +132,14 @@ func sleepContext(ctx context.Context, d time.Duration) {
 	}
 }
 
-// recordSuccess notes the number of records that a Fetch has returned. Only an inbox is read ahead, because a region
-// may have hundreds of pair topics, each with a heartbeat every second.
+// recordSuccess notes the number of records that a Fetch has returned. The directory topic is not read ahead.
 func (s *lane) recordSuccess(l federation.Lane, records int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.backoff.Reset()
 	s.lastFetch, s.ahead.askedAt = cmp.Or(s.ahead.askedAt, time.Now()), time.Time{}
 	s.ahead.streak = min(s.ahead.streak+records, aheadMax)
-	if s.ahead.current = l.IsInbox() && records <= aheadMax/2; records == 0 {
+	if s.ahead.current = l != (federation.Lane{}) && records <= aheadMax/2; records == 0 {
 		s.ahead.streak = 0
 	}
 }
@@ -214,7 +213,7 @@ func (b *Bus) fetchOnce(
 		}
 		return nil, 0, err
 	}
-	all, skipped := readBatches(res.batches, from, !l.IsInbox())
+	all, skipped := readBatches(res.batches, from, l == federation.Lane{})
 	if skipped {
 		state.compressed.Do(func() {
 			b.log.WarnContext(ctx, "skipping compressed batches in the inbox; check that the topic has "+

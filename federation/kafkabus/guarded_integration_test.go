@@ -16,7 +16,6 @@ import (
 	"github.com/segmentio/kafka-go/sasl/scram"
 
 	"gongji/federation"
-	"gongji/federation/federationtest"
 	"gongji/federation/federationtest/realkafka"
 	"gongji/federation/kafkabus"
 )
@@ -96,8 +95,8 @@ func kindOfTrouble(err error) kafkabus.TroubleKind {
 }
 
 // TestGuardedKafka (R-28, R-35) uses Apache Kafka with TLS, SCRAM and an authorizer, and the topics and ACLs of
-// `gateway kafka needs`. Parcels go both ways. The broker rejects a region that writes to or reads another's lane, and
-// each problem is identified. The regions then change to inboxes.
+// `gateway kafka needs`. Parcels go both ways. The broker rejects a region that reads another's inbox, and each
+// problem is identified.
 func TestGuardedKafka(t *testing.T) {
 	s := startACLBroker(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
@@ -108,40 +107,15 @@ func TestGuardedKafka(t *testing.T) {
 	if err := one.Ready(ctx, lanes); kindOfTrouble(err) != kafkabus.TroubleRight {
 		t.Errorf("before anything was made: %v", err)
 	}
-	for _, l := range lanes { // each region needs its own
-		needs := kafkabus.NeedsOf(l.From, lanes, "User:"+string(l.From), 1)
-		for range 2 { // once more is no error
-			if err := admin.Make(ctx, needs); err != nil {
-				t.Fatal(err)
-			}
-		}
+	o := s.clientOptions(string(lane.From))
+	o.PublishTimeout = 300 * time.Millisecond
+	if err := newBus(t, o).Publish(ctx, lane, []byte("x")); kindOfTrouble(err) != kafkabus.TroubleRight {
+		t.Errorf("a write before anything was made: %v", err)
 	}
-	for _, l := range lanes {
-		from, to := one, two
-		if l == back {
-			from, to = two, one
-		}
-		for _, bus := range []*kafkabus.Bus{from, to} {
-			if err := federationtest.Ready(t, bus, lanes...); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if err := federationtest.Publish(ctx, from, l, []byte("x")); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := federationtest.Collect(ctx, to, l, 0, 1); err != nil {
-			t.Fatal(err)
-		}
-		if err := to.Publish(ctx, l, []byte("forged")); kindOfTrouble(err) != kafkabus.TroubleRight {
-			t.Errorf("%s wrote into the lane %s: %v", l.To, l.Topic(), err)
-		}
-		if _, _, err := from.Fetch(ctx, l, 0); kindOfTrouble(err) != kafkabus.TroubleRight {
-			t.Errorf("%s read the lane %s: %v", l.From, l.Topic(), err)
-		}
-	}
+	s.checkInboxes(ctx, t, admin, one, two)
 	s.checkTroubles(ctx, t)
 	s.checkReadQuota(ctx, t, one, two)
-	s.checkInboxes(ctx, t, admin, one, two)
+	s.checkPoison(ctx, t, one, two)
 }
 
 // checkTroubles spoils one thing after the other.
@@ -149,7 +123,7 @@ func (s *aclBroker) checkTroubles(ctx context.Context, t *testing.T) {
 	t.Helper()
 	stranger := newCertificate(t)
 	other := writePEM(t, filepath.Join(s.dir, "other.pem"), "CERTIFICATE", stranger.Certificate[0])
-	unknown := federation.Lane{From: lane.From, To: "350100"}
+	unknown := federation.Inbox("350100")
 	for name, c := range map[string]struct {
 		want  kafkabus.TroubleKind
 		lane  federation.Lane
@@ -170,7 +144,6 @@ func (s *aclBroker) checkTroubles(ctx context.Context, t *testing.T) {
 		"topic": {kafkabus.TroubleTopic, unknown, func(o *kafkabus.Options) {
 			o.Login.User, o.Login.PasswordFile = realkafka.Admin, filepath.Join(s.dir, realkafka.Admin)
 		}},
-		"right": {kafkabus.TroubleRight, unknown, func(*kafkabus.Options) {}},
 	} {
 		o := s.clientOptions(string(lane.From))
 		o.PublishTimeout = 300 * time.Millisecond

@@ -35,23 +35,29 @@ func (s *aclBroker) runScript(ctx context.Context, t *testing.T, script string) 
 	}
 }
 
-// checkInboxes changes both regions to inboxes, one with the printed script and one with Make. Each can write to the
-// other's inbox, and can read only its own. The printed script for leftovers then deletes the pair topics.
+// checkInboxes creates the inboxes of both regions, one with Make and one with the printed script. Each can write to the
+// other's inbox, and can read only its own.
 func (s *aclBroker) checkInboxes(ctx context.Context, t *testing.T, admin, one, two *kafkabus.Bus) {
 	t.Helper()
 	first, second := federation.Inbox(lane.From), federation.Inbox(lane.To)
 	inboxes := []federation.Lane{first, second}
-	printed := kafkabus.NeedsOf(first.To, inboxes, "User:"+string(first.To), 1)
+	for range 2 { // once more is no error
+		if err := admin.Make(ctx, kafkabus.NeedsOf(second.To, "User:"+string(second.To), 1)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	printed := kafkabus.NeedsOf(first.To, "User:"+string(first.To), 1)
 	printed.Topics = printed.Topics[1:] // the directory topic exists, and each call of a tool takes seconds
 	s.runScript(ctx, t, printed.Script([]string{s.Addr()}))
-	if err := admin.Make(ctx, kafkabus.NeedsOf(second.To, inboxes, "User:"+string(second.To), 1)); err != nil {
-		t.Fatal(err)
-	}
 	for bus, theirs := range map[*kafkabus.Bus]federation.Lane{one: second, two: first} {
 		if err := federationtest.Ready(t, bus, inboxes...); err != nil { //nolint:contextcheck // it uses t.Context
 			t.Fatal(err)
 		}
 		if err := federationtest.Publish(ctx, bus, theirs, []byte("x")); err != nil {
+			t.Fatal(err)
+		}
+		reader := map[federation.Lane]*kafkabus.Bus{first: one, second: two}[theirs]
+		if _, err := federationtest.Collect(ctx, reader, theirs, 0, 1); err != nil {
 			t.Fatal(err)
 		}
 		if _, _, err := bus.Fetch(ctx, theirs, 0); kindOfTrouble(err) != kafkabus.TroubleRight {
@@ -76,14 +82,6 @@ func (s *aclBroker) checkInboxes(ctx context.Context, t *testing.T, admin, one, 
 	if limited != 2 {
 		t.Errorf("quotas: %+v", quotas)
 	}
-	s.checkPoison(ctx, t, one, two)
-	s.runScript(ctx, t, kafkabus.Leftovers{Obsolete: []string{lane.Topic(), back.Topic()}}.Script([]string{s.Addr()}))
-	waitUntil(t, func() bool {
-		gone, _ := admin.Look(ctx, []federation.Lane{lane, back, first, second})
-		denied, _ := one.Look(ctx, []federation.Lane{lane, back, first, second})
-		return kindOfTrouble(gone) == kafkabus.TroubleTopic && len(gone[0].Names) == 2 &&
-			kindOfTrouble(denied) == kafkabus.TroubleRight && len(denied[0].Names) == 2
-	})
 }
 
 // checkPoison writes malformed batches as a member. The reader passes those that the broker accepts.
@@ -100,16 +98,13 @@ func (s *aclBroker) checkPoison(ctx context.Context, t *testing.T, from, to *kaf
 		}
 		return res.BaseOffset, res.Error
 	}
-	// With compression.type=uncompressed, the broker stores a thousand times the bytes that its quota has counted.
-	zeros := encodeBatch(0, kmsg.Record{Value: make([]byte, 800<<10)}, compressBatch)
-	for l, want := range map[federation.Lane]int{lane: 800 << 10, inbox: 0} {
-		offset, err := write(l, zeros)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got, err := federationtest.Collect(ctx, to, l, offset, 1); err != nil || len(got[0].Value) != want {
-			t.Fatalf("a compressed batch in %s: %d records, %v", l.Topic(), len(got), err)
-		}
+	// With compression.type=uncompressed, the broker would store a thousand times the bytes that its quota has counted.
+	at, err := write(inbox, encodeBatch(0, kmsg.Record{Value: make([]byte, 800<<10)}, compressBatch))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := federationtest.Collect(ctx, to, inbox, at, 1); err != nil || len(got[0].Value) != 0 {
+		t.Fatalf("a compressed batch: %d records, %v", len(got), err)
 	}
 	for name, batch := range poisonedBatches() {
 		if len(batch) > 1<<20 { // the quota would delay the rest of the test

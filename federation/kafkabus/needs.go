@@ -37,26 +37,13 @@ const (
 	anonymous = "User:ANONYMOUS" // all clients without a login share this principal, and would share its quota
 )
 
-// NeedsOf returns the needs of the region that has these lanes, and reads the directories. The inboxes of other regions
-// are part of those regions' needs.
-func NeedsOf(self federation.Region, lanes []federation.Lane, principal string, replicas int) Needs {
-	n := Needs{
-		Principal: principal, Replicas: replicas,
-		Topics: []string{federation.DirectoryTopic}, Read: []string{federation.DirectoryTopic},
-	}
-	for _, l := range lanes {
-		switch {
-		case l.From == self:
-			n.Topics, n.Write = append(n.Topics, l.Topic()), append(n.Write, l.Topic())
-		case !l.IsInbox() || l.To == self:
-			n.Topics, n.Read = append(n.Topics, l.Topic()), append(n.Read, l.Topic())
-		}
-	}
-	if slices.Contains(lanes, federation.Inbox(self)) {
-		n.WritePrefix = federation.InboxPrefix
-		if principal != anonymous {
-			n.Quota = DefaultQuota
-		}
+// NeedsOf returns the needs of a region. It reads the directories and its inbox, and writes to all inboxes. The inboxes
+// of other regions are part of those regions' needs.
+func NeedsOf(self federation.Region, principal string, replicas int) Needs {
+	topics := []string{federation.DirectoryTopic, federation.Inbox(self).Topic()}
+	n := Needs{Principal: principal, Replicas: replicas, Topics: topics, Read: topics, WritePrefix: federation.InboxPrefix}
+	if principal != anonymous {
+		n.Quota = DefaultQuota
 	}
 	return n
 }
@@ -64,11 +51,8 @@ func NeedsOf(self federation.Region, lanes []federation.Lane, principal string, 
 // NeedsOfOffice are the needs of the federation authority. It reads the members' reports from its inbox, and it reads
 // the directory topic before it publishes there.
 func NeedsOfOffice(principal string, replicas int) Needs {
-	n := NeedsOf("", nil, principal, replicas)
-	inbox := federation.OfficeInbox().Topic()
-	n.Topics, n.Read = append(n.Topics, inbox), append(n.Read, inbox)
-	n.Write = []string{federation.DirectoryTopic}
-	return n
+	topics := []string{federation.DirectoryTopic, federation.OfficeInbox().Topic()}
+	return Needs{Principal: principal, Replicas: replicas, Topics: topics, Read: topics, Write: topics[:1]}
 }
 
 // shellQuote is a word for a shell.

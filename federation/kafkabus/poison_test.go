@@ -99,7 +99,7 @@ func TestPoisonedInbox(t *testing.T) {
 		serveBatches(c, &batches)
 		for name, poison := range poisonedBatches() {
 			batches = [][]byte{poison, encodeBatch(1, kmsg.Record{Value: []byte("honest")}, nil)}
-			for _, l := range []federation.Lane{inbox, lane} {
+			for _, l := range []federation.Lane{inbox, {}} {
 				records, next, err := bus.Fetch(t.Context(), l, 0)
 				if err == nil && next == 1 {
 					var more []federation.Record
@@ -110,7 +110,7 @@ func TestPoisonedInbox(t *testing.T) {
 					t.Fatalf("%s in %s: %d records, next %d, %v", name, l.Topic(), len(records), next, err)
 				}
 				want := map[string]string{"transactional": "x", "timestamp": "x"}[name]
-				if name == "compressed" && l == lane {
+				if name == "compressed" && l != inbox {
 					want = "y"
 				}
 				if got := records[0].Value; string(got) != want {

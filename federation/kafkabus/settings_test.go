@@ -64,7 +64,6 @@ func TestWrongSettings(t *testing.T) {
 		var current atomic.Value
 		reportSettings(c.Cluster, &current)
 		bus, directory := c.openBus(t, 3), federation.Lane{}
-		mustWork(t, c.CreateTopic(lane.Topic(), 1, nil))
 		mustWork(t, c.CreateTopic(directory.Topic(), 1, nil))
 		for _, row := range []struct {
 			lane            federation.Lane
@@ -72,7 +71,7 @@ func TestWrongSettings(t *testing.T) {
 		}{
 			{inbox, "compression.type=lz4", ""},
 			{inbox, "cleanup.policy=compact", ""},
-			{lane, "cleanup.policy=compact,delete", ""},
+			{inbox, "cleanup.policy=compact,delete", ""},
 			{inbox, "max.message.bytes=2000", ""},
 			{directory, "max.message.bytes=921600", ""},
 			{inbox, "segment.bytes=100000", ""},
@@ -85,7 +84,7 @@ func TestWrongSettings(t *testing.T) {
 			{inbox, "", "compression.type=uncompressed max.message.bytes=1000012 min.insync.replicas=4"},
 			{inbox, "", "cleanup.policy=delete retention.ms=-1 retention.bytes=-1"},
 			{inbox, "", "message.timestamp.type=LogAppendTime message.timestamp.after.max.ms=0"},
-			{lane, "", "compression.type=lz4"},
+			{directory, "", "compression.type=lz4"},
 			{directory, "", "cleanup.policy=compact retention.ms=1"},
 		} {
 			current.Store(row.wrong + " " + row.harmless)
@@ -100,8 +99,8 @@ func TestWrongSettings(t *testing.T) {
 func TestTooFewReplicas(t *testing.T) {
 	t.Parallel()
 	runCluster(t, func(t *testing.T, c *virtualCluster) {
-		mustWork(t, c.CreateTopic(lane.Topic(), 1, map[string]string{"min.insync.replicas": "4"}))
-		wantSetting(t, c.openBus(t, 3), lane, "min.insync.replicas=4")
+		mustWork(t, c.CreateTopic(third.Topic(), 1, map[string]string{"min.insync.replicas": "4"}))
+		wantSetting(t, c.openBus(t, 3), third, "min.insync.replicas=4")
 	}, kfake.MaxVersions(kversion.V3_6_0()))
 }
 
@@ -131,13 +130,13 @@ func TestUnknownSettings(t *testing.T) {
 func TestSeveralPartitions(t *testing.T) {
 	t.Parallel()
 	runCluster(t, func(t *testing.T, c *virtualCluster) {
-		mustWork(t, c.CreateTopic(lane.Topic(), 2, nil))
+		mustWork(t, c.CreateTopic(third.Topic(), 2, nil))
 		bus := c.openBus(t, 3)
-		wantSetting(t, bus, lane, "")
+		wantSetting(t, bus, third, "")
 		for range 4 {
-			mustWork(t, bus.Publish(t.Context(), lane, []byte("x")))
+			mustWork(t, bus.Publish(t.Context(), third, []byte("x")))
 		}
-		_, err := federationtest.Collect(t.Context(), bus, lane, 0, 4)
+		_, err := federationtest.Collect(t.Context(), bus, third, 0, 4)
 		mustWork(t, err)
 	})
 }

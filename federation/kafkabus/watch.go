@@ -11,18 +11,6 @@ import (
 	"gongji/federation"
 )
 
-// RoutesOf returns the topics that a region uses according to the directory, and the lanes with the peers in
-// pairTopics, with which it keeps pair topics in addition to the inboxes.
-func RoutesOf(d *federation.Directory, self federation.Region, pairTopics []string) []federation.Lane {
-	routes := d.Routes(self)
-	for _, code := range slices.Compact(slices.Sorted(slices.Values(pairTopics))) {
-		if peer := federation.Region(code); d.ByInbox(self, peer) {
-			routes = append(routes, federation.Lane{From: self, To: peer}, federation.Lane{From: peer, To: self})
-		}
-	}
-	return routes
-}
-
 const (
 	// sampleSize is the number of topics that every check of a Watch covers, not counting those with a problem.
 	sampleSize = 6

@@ -19,7 +19,7 @@ func (b *Bus) SetLaneFaults(l federation.Lane, f Faults) {
 	b.laneState(l).faults = &f
 }
 
-// Cut makes a lane unreachable for both of its ends, until Mend.
+// Cut makes the records of a lane's sender fail, until Mend. If the lane is an Inbox, nobody can write or read it.
 func (b *Bus) Cut(l federation.Lane) { b.changeLane(l, func(s *lane) { s.cut = true }) }
 
 // Mend ends a Cut.
@@ -34,14 +34,14 @@ func (b *Bus) changeLane(l federation.Lane, change func(*lane)) {
 	s.notifyReaders()
 }
 
-// LoseTail takes the last n records away, acknowledged as they were. New ones get their offsets.
+// LoseTail takes the last n records of an inbox away, acknowledged as they were. New ones get their offsets.
 func (b *Bus) LoseTail(l federation.Lane, n int) {
-	b.changeLane(l, func(s *lane) { s.records = s.records[:max(0, len(s.records)-n)] })
+	b.changeLane(federation.Inbox(l.To), func(s *lane) { s.records = s.records[:max(0, len(s.records)-n)] })
 }
 
-// Trim takes the first n records away, as retention does: the lane's start moves on.
+// Trim takes the first n records of an inbox away, as retention does.
 func (b *Bus) Trim(l federation.Lane, n int) {
-	b.changeLane(l, func(s *lane) { s.trimRecords(min(n, len(s.records))) })
+	b.changeLane(federation.Inbox(l.To), func(s *lane) { s.trimRecords(min(n, len(s.records))) })
 }
 
 // Forget empties every lane; offsets begin again at 0. Records that are delayed still come.
@@ -58,17 +58,19 @@ func (b *Bus) Forget() {
 func (b *Bus) Inject(l federation.Lane, value []byte) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.laneState(l).appendRecord(append([]byte{}, value...))
+	b.topicState(l).appendRecord(append([]byte{}, value...))
 }
 
-// Records are copies of what stands on the lane.
+// Records returns copies of the records in an inbox. If the lane has a sender, they are only those that name it.
 func (b *Bus) Records(l federation.Lane) []federation.Record {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	s := b.laneState(l)
-	out := make([]federation.Record, 0, len(s.records))
+	s := b.topicState(l)
+	var out []federation.Record
 	for i, v := range s.records {
-		out = append(out, federation.Record{Offset: s.first + int64(i), Value: append([]byte{}, v...)})
+		if l.From == "" || b.pathOf(federation.Inbox(l.To), v) == b.laneState(l) {
+			out = append(out, federation.Record{Offset: s.first + int64(i), Value: append([]byte{}, v...)})
+		}
 	}
 	return out
 }

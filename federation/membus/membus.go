@@ -80,12 +80,15 @@ func (b *Bus) laneState(l federation.Lane) *lane {
 	s, ok := b.lanes[l]
 	if !ok {
 		h := fnv.New64a()
-		_, _ = h.Write([]byte(l.Topic()))
+		_, _ = h.Write([]byte("gongji." + cmp.Or(string(l.From), "in") + "." + string(l.To)))
 		s = &lane{chance: rand.New(rand.NewPCG(b.seed, h.Sum64())), changes: make(chan struct{})}
 		b.lanes[l] = s
 	}
 	return s
 }
+
+// topicState returns the state that has a lane's records. All lanes to a region share those of its inbox.
+func (b *Bus) topicState(l federation.Lane) *lane { return b.laneState(federation.Lane{To: l.To}) }
 
 func (s *lane) notifyReaders() {
 	close(s.changes)
@@ -125,13 +128,11 @@ func (b *Bus) Publish(ctx context.Context, l federation.Lane, value []byte) erro
 	return nil
 }
 
-// pathOf returns the lane whose faults apply to a record. For a record in an inbox, that is the lane from its sender,
-// so that a test can disturb one pair in the same way on either route.
+// pathOf returns the lane whose faults apply to a record. That is the lane from its sender, so that a test can
+// disturb one pair.
 func (b *Bus) pathOf(l federation.Lane, value []byte) *lane {
-	if l.IsInbox() {
-		if r, err := federation.ReadInboxRecord(value); err == nil {
-			l.From = r.Header.From
-		}
+	if r, err := federation.ReadInboxRecord(value); err == nil && l.To != "" {
+		l.From = r.Header.From
 	}
 	return b.laneState(l)
 }
@@ -145,7 +146,7 @@ func (b *Bus) lockLane(ctx context.Context, l federation.Lane, value []byte) (*l
 		return nil, err
 	}
 	b.mu.Lock()
-	s := b.laneState(l)
+	s := b.topicState(l)
 	if b.isClosed() {
 		b.mu.Unlock()
 		return nil, federation.ErrClosed
@@ -287,7 +288,7 @@ func (b *Bus) Ready(ctx context.Context, lanes []federation.Lane) error {
 		return federation.ErrClosed
 	}
 	for _, l := range lanes {
-		if b.laneState(l).cut {
+		if b.laneState(l).cut || b.topicState(l).cut {
 			return fmt.Errorf("%w: %s is disconnected", federation.ErrBus, l.Topic())
 		}
 	}

@@ -129,7 +129,7 @@ func TestLoseTailAndCut(t *testing.T) {
 	}
 	b.Mend(lane)
 	b.Inject(lane, []byte("foreign"))
-	if got := b.Records(lane); string(got[len(got)-1].Value) != "foreign" {
+	if got := b.Records(federation.Inbox(lane.To)); string(got[len(got)-1].Value) != "foreign" {
 		t.Errorf("got %q", got[len(got)-1].Value)
 	}
 	if err := b.Close(); err != nil {

@@ -137,7 +137,7 @@ func NameFirstCenter(d *federation.DirectoryData) ([]Line, error) {
 	return nil, nil
 }
 
-// releaseCenter must succeed before a member is closed or loses its inbox. Only version 1 can lose its center.
+// releaseCenter must succeed before a member is closed. Only version 1 can lose its center.
 func releaseCenter(d *federation.DirectoryData, code federation.Region) error {
 	switch {
 	case readRoles(d).center() != code:
@@ -148,17 +148,6 @@ func releaseCenter(d *federation.DirectoryData, code federation.Region) error {
 			"%s 是清算中心；请先用 gateway directory alias CODE --center 指定另一个清算中心", code)
 	}
 	return nil
-}
-
-// releaseInbox must succeed before a member loses its inbox.
-func releaseInbox(d *federation.DirectoryData, m federation.Member) error {
-	for _, alias := range m.Aliases {
-		if left := parseSuccessorAlias(alias); left != "" && checkNotLeft(d, m.Code) == nil {
-			return refuse("%s is the successor of %s, so it must keep its inbox; leave its protocol at 5",
-				"%s 是 %s 的承继方，必须保留收件箱；请保持其协议版本为 5", m.Code, left)
-		}
-	}
-	return releaseCenter(d, m.Code)
 }
 
 func checkNotLeft(d *federation.DirectoryData, code federation.Region) error {

@@ -104,8 +104,6 @@ func TestRefusedClearingChangesLeaveTheDraft(t *testing.T) {
 		{"cannot be the clearing center", func(d *clearingDraft) error { return root.NameCenter(d, "440000") }},
 		{"cannot be the clearing center", func(d *clearingDraft) error { return root.NameCenter(d, "350100") }},
 		{"is the clearing center", func(d *clearingDraft) error { return root.SetState(d, "120000", "closed") }},
-		{"is the clearing center", func(d *clearingDraft) error { return root.SetProtocol(d, "120000", 1) }},
-		{"keep its inbox", func(d *clearingDraft) error { return root.SetProtocol(d, "350000", 1) }},
 		{"left permanently", func(d *clearingDraft) error { return root.SetState(d, "350100", "paused") }},
 		{"by hand", func(d *clearingDraft) error {
 			return root.AddRegion(d, federation.Member{Code: "510000", Protocol: 5, Aliases: []string{"successor:110000"}})

@@ -111,10 +111,14 @@ func findMember(d *federation.DirectoryData, code federation.Region) (*federatio
 		"%s 不是成员；请核对代码，或用 add-region 添加", code)
 }
 
-// AddRegion adds a member. If it is open and reads an inbox, it is open to all other such members: see KeepClosed.
+// AddRegion adds a member. If it is open, it is open to all other open members: see KeepClosed.
 func AddRegion(d *federation.DirectoryData, m federation.Member) error {
 	if _, err := findMember(d, m.Code); err == nil {
 		return fmt.Errorf("%w: %s is already a member; use rotate to add new keys", ErrDraft, m.Code)
+	}
+	if !m.HasInbox() {
+		return refuse("the offer of %s has no inbox: the region must make it again with this release",
+			"%s 的申请没有收件箱：该统筹区须用本版本重新生成", m.Code)
 	}
 	if len(d.Members) >= federation.MembersMax {
 		return refuse("a directory has at most %d members", "目录最多容纳 %d 个成员", federation.MembersMax)

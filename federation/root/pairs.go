@@ -149,38 +149,27 @@ func ClosePair(d *federation.DirectoryData, a, b federation.Region, last string)
 	return nil
 }
 
-// SetProtocol changes a member's protocol, and opens or closes no pair. A member that receives an inbox keeps its
-// entries, and its other pairs stay closed. A member that loses its inbox gets an entry for each pair that needed none,
-// so that payments in progress can finish on pair topics.
-func SetProtocol(d *federation.DirectoryData, code federation.Region, protocol uint16) error {
-	m, err := findMember(d, code)
-	switch {
-	case err != nil:
-		return err
-	case protocol < 1 || protocol > federation.ProtocolInbox:
-		return refuse("the protocol must be between 1 and %d", "协议版本应在 1 至 %d 之间", federation.ProtocolInbox)
-	case m.Protocol == protocol:
-		return refuse("%s already has protocol %d", "%s 的协议版本已是 %d", code, protocol)
-	case protocol < federation.ProtocolInbox && m.HasInbox():
-		if err = releaseInbox(d, *m); err != nil {
-			return err
-		}
-	}
-	had := m.HasInbox()
-	if m.Protocol = protocol; had == m.HasInbox() {
+// CheckProtocol returns ErrDraft for any protocol but the one in which a member reads an inbox.
+func CheckProtocol(protocol uint16) error {
+	if protocol == federation.ProtocolInbox {
 		return nil
 	}
-	if !had {
-		return KeepClosed(d, code)
+	return refuse("regions connect only through inboxes, so the protocol must be %d",
+		"统筹区之间只通过收件箱连接，因此协议版本必须是 %d", federation.ProtocolInbox)
+}
+
+// SetProtocol gives a member an inbox, and opens or closes no pair. The member keeps its entries, and its other pairs
+// stay closed.
+func SetProtocol(d *federation.DirectoryData, code federation.Region, protocol uint16) error {
+	m, err := findMember(d, code)
+	if err = cmp.Or(err, CheckProtocol(protocol)); err != nil {
+		return err
 	}
-	return editPairs(d, code, func(t pairTable, self, other federation.Member) {
-		switch p, listed := t[pairKey(code, other.Code)]; {
-		case listed && p.IsNeverOpen(): // the entry would now require pair topics
-			delete(t, pairKey(code, other.Code))
-		case !listed && other.HasInbox() && self.State != federation.MemberPilot && other.State != federation.MemberPilot:
-			t.set(code, other.Code, firstDay, "")
-		}
-	})
+	if m.HasInbox() {
+		return refuse("%s already has protocol %d", "%s 的协议版本已是 %d", code, m.Protocol)
+	}
+	m.Protocol = protocol
+	return KeepClosed(d, code)
 }
 
 // PrunePairs removes the entries whose removal changes nothing, and returns their number. Such an entry has begun and

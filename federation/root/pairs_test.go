@@ -111,15 +111,13 @@ func TestChangeoverKeepsPairs(t *testing.T) {
 
 	o.publish(func(d *federation.DirectoryData) error { return root.SetState(d, away, federation.MemberPaused) },
 		"closed until both members are open (1)")
-	o.publish(func(d *federation.DirectoryData) error { return root.SetProtocol(d, sh, 1) },
-		"no longer reads gongji.in.310000", "--pair-topics 310000", "new payments are declined", "get an entry (2)")
-	if len(o.live.Lanes(sh)) != 6 || o.live.PairOpen(sh, bj, federationtest.Start()) {
-		t.Errorf("after lowering: %v", o.Data.Pairs)
-	}
 	o.publish(func(d *federation.DirectoryData) error {
-		return errors.Join(root.SetProtocol(d, sh, 5), root.OpenPair(d, federation.Pair{A: sh, B: bj, From: "2026-10-31"}))
+		if err := root.SetProtocol(d, sh, 1); !errors.Is(err, root.ErrDraft) {
+			t.Errorf("a member has lost its inbox: %v", err)
+		}
+		return root.OpenPair(d, federation.Pair{A: sh, B: bj, From: "2026-10-31"})
 	})
-	o.publish(prune(2)) // the paused member keeps its entry
+	o.publish(prune(1))
 	o.wantOpen(bj, sh, fz)
 }
 
@@ -132,7 +130,7 @@ func TestEditsByHandAreDescribed(t *testing.T) {
 	o.publish(func(d *federation.DirectoryData) error { d.Pairs = nil; return nil },
 		"pair 110000-350100 OPENS without a time limit", "read an inbox (3)", "4 members, 6 pairs")
 	o.publish(func(d *federation.DirectoryData) error { d.Members[0].Protocol = 1; return nil },
-		"pair 110000-310000 is removed: payments in progress cannot be completed")
+		"pair 110000-310000 is removed: payments in progress cannot be completed", "DO NOT SIGN")
 }
 
 // TestRevokedKeysStay: expired keys are dropped, and can still be revoked afterwards. A revoked key is never

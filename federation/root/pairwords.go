@@ -142,18 +142,13 @@ func protocolChanges(before, after federation.Member) []Line {
 		after.Code, before.Protocol, after.Protocol)}
 	switch inbox := federation.InboxPrefix + string(after.Code); {
 	case after.HasInbox() && !before.HasInbox():
-		out = append(out, line("%s: before you publish, all its nodes must have finished their upgrade, and its "+
+		out = append(out, line("%s: before you publish, all its nodes must run 0.6.0 or later, and its "+
 			"inbox %s and ACLs must exist. Otherwise its peers reject its messages",
-			"%s：发布前，其全部节点须已完成升级，收件箱 %s 及 ACL 须已创建，否则对端将拒收其消息",
+			"%s：发布前，其全部节点须运行 0.6.0 或更高版本，收件箱 %s 及 ACL 须已创建，否则对端将拒收其消息",
 			after.Code, inbox))
 	case before.HasInbox() && !after.HasInbox():
-		out = append(out, line("%s: no longer reads %s. Before you publish, it and its peers must run gateway kafka "+
-			"needs --pair-topics %[1]s --make. Without pair topics, new payments are declined and existing ones wait",
-			"%s：不再读取 %s。发布前，该统筹区及其对端须执行 gateway kafka needs --pair-topics %[1]s --make。"+
-				"缺少专用主题时，新的支付将被拒绝，已有的支付将等待", after.Code, inbox))
-	case after.Protocol > before.Protocol:
-		out = append(out, line("%s: before you publish, all its nodes must support this protocol. Otherwise its peers "+
-			"reject its messages", "%s：发布前，其全部节点须支持该协议版本，否则对端将拒收其消息", after.Code))
+		out = append(out, line("%s: no longer reads %s. DO NOT SIGN: its payments with other regions would stop",
+			"%s：不再读取 %s。请勿签署：该统筹区与其他统筹区之间的支付将停止", after.Code, inbox))
 	}
 	return out
 }

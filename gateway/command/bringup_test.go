@@ -260,7 +260,7 @@ func TestNodeCheck(t *testing.T) {
 		{`rules_file: ""`, "rules_file: ../../copied.yaml", "warn +rules .*invented test data.*copied.yaml"},
 		{`rules_file: ""`, "rules_file: ../../own.yaml", "ok +rules"},
 		{"\nkeys:", "\nbackup: {target: ..}\nkeys:", "ok +backup"},
-		{"\nkafka:\n", "\nkafka:\n  pair_topics: ['999999']\n", "warn +kafka .*not a peer.*999999"},
+		{"\nkafka:\n", "\nkafka:\n  pair_topics: []\n", "warn .*kafka.pair_topics"},
 	} {
 		r.copyChanged("110000/n1/gateway.yaml", "110000/n1/other.yaml", c[0], c[1])
 		_, _ = r.want("check --config @110000/n1/other.yaml", c[2])
@@ -304,7 +304,7 @@ func TestNodeCheck(t *testing.T) {
 	r.mustRefuse("check"+good, "warn +tls .*expires soon", "FAIL +directory")
 }
 
-// TestCommandsUseDirectoryInForce (R-25): kafka needs, kafka check and check see a region that was added after the
+// TestCommandsUseDirectoryInForce (R-25): kafka check and check see a region that was added after the
 // node's directory.json was written, and pass after that file has expired. They find the newer version on the topic, or
 // in the node's copy if the topic cannot be read.
 func TestCommandsUseDirectoryInForce(t *testing.T) {
@@ -313,12 +313,12 @@ func TestCommandsUseDirectoryInForce(t *testing.T) {
 	r.joinRegion()
 	const good = " --config @110000/n1/gateway.yaml"
 	const create = "kafka needs --make --replicas 1 --mechanism plain --admin-user admin --admin-password-file @one" + good
-	r.must("kafka needs"+good, "gongji.directory cannot be read", "gongji.in.110000")
-	r.must(create, "2 topics")
+	r.must("kafka needs"+good, "gongji.in.110000")
+	r.must(create, "reads the inbox")
 
 	r.ahead = 100 * 24 * time.Hour
 	r.initRegion("350100")
-	r.must("office admit @350100/request.json --region 350100 --with all --protocol 1" + asAuthority)
+	r.must("office admit @350100/request.json --region 350100 --with all" + asAuthority)
 	r.must("directory renew --draft @office/draft.json --previous @office/directory.json")
 	r.must(signAs("a"))
 	r.must(signAs("b"))
@@ -333,11 +333,8 @@ func TestCommandsUseDirectoryInForce(t *testing.T) {
 	r.check(bus.Post(t.Context(), federation.DirectoryKey(2), second))
 
 	r.ahead = 200 * 24 * time.Hour
-	r.must("kafka needs"+good, "Write --topic gongji.110000.350100")
-	r.mustRefuse("kafka check"+good, "right: .*gongji.350100.110000")
-	r.mustRefuse("check"+good, "ok +directory .*version 2", "ok +keys", "FAIL +kafka.*right\n.*gongji.350100.110000")
-	r.must(create, "4 topics")
-	r.must("kafka check"+good, "no topic gongji.in.310000", "other regions lack their inboxes")
+	r.must("kafka check"+good, "no topic gongji.in.310000, gongji.in.350100", "other regions lack their inboxes")
+	_, _ = r.want("check"+good, "ok +directory .*version 2", "ok +keys", "warn +kafka.*\n.*gongji.in.350100")
 
 	r.copyChanged("110000/n1/gateway.yaml", "110000/n1/cut.yaml", "kafka-password", "../../one")
 	const cut = " --config @110000/n1/cut.yaml"
@@ -345,7 +342,7 @@ func TestCommandsUseDirectoryInForce(t *testing.T) {
 	r.check(os.Mkdir(r.path("110000/n1/data"), 0o700))
 	r.write(directorywatch.CopyPath("110000/n1/data"), string(second))
 	r.mustRefuse("check"+cut, "ok +directory .*version 2", "FAIL +kafka")
-	r.must("kafka needs"+cut, "gongji.110000.350100")
+	r.must("kafka needs"+cut, "gongji.in.110000")
 }
 
 // serveStatus is a node that returns a status to a session. It is ready and has no problems, unless status says so.

@@ -21,8 +21,8 @@ func TestClearingRolesFromDraftToSignature(t *testing.T) {
 		}
 	}
 	expect("110000 was chosen as the clearing center", "init --draft @v1.json",
-		"add-region --draft @v1.json --offer @110000.json", "add-region --draft @v1.json --offer @310000.json",
-		"set-protocol 310000 110000 --protocol 5 --draft @v1.json")
+		"add-region --draft @v1.json --offer @110000.json")
+	o.must("add-region --draft @v1.json --offer @310000.json")
 	holder := " --bank-holder " + strings.Repeat("甲", root.BankTextMax/len("甲")) + " --bank 测试银行"
 	expect("310000 is the CLEARING CENTER (epoch 1)",
 		"alias 310000 --draft @v1.json --center --add-account 770011,880011 --bank-account 990011"+holder,

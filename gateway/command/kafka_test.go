@@ -35,6 +35,9 @@ func kafkaRegion(t *testing.T) (*testOffice, *kfake.Cluster) {
 		t.Fatal(err)
 	}
 	t.Cleanup(cluster.Close)
+	if err = cluster.CreateTopic("gongji.in.310000", 1, nil); err != nil { // The peer has created its inbox.
+		t.Fatal(err)
+	}
 	raw, err := os.ReadFile("../../docs/gateway.example.yaml")
 	if err != nil {
 		t.Fatal(err)
@@ -66,7 +69,7 @@ func TestKafkaNeeds(t *testing.T) {
 	conf := []string{"--config", o.path("gateway.yaml")}
 	check := append([]string{"kafka", "check"}, conf...)
 	if _, errs, err := o.run(check...); !errors.Is(err, command.ErrRefused) || !strings.HasPrefix(errs, "right: ") ||
-		!strings.Contains(errs, "gongji.110000.310000") {
+		!strings.Contains(errs, "gongji.in.110000") {
 		t.Errorf("before: %v %s", err, errs)
 	}
 	needs := append([]string{"kafka", "needs"}, conf...)
@@ -75,10 +78,10 @@ func TestKafkaNeeds(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, line := range []string{
-		"--create --if-not-exists --topic gongji.110000.310000 --partitions 1 --replication-factor 3 --config",
+		"--create --if-not-exists --topic gongji.in.110000 --partitions 1 --replication-factor 3 --config",
 		"--topic gongji.directory --partitions 1 --replication-factor 3 --config cleanup.policy=compact",
-		"--add --allow-principal 'User:gongji-110000' --operation Write --topic gongji.110000.310000\n",
-		"'User:gongji-110000' --operation Read --topic gongji.directory --topic gongji.310000.110000\n",
+		"--add --allow-principal 'User:gongji-110000' --operation Write --topic gongji.in. --resource-pattern-type prefixed\n",
+		"'User:gongji-110000' --operation Read --topic gongji.directory --topic gongji.in.110000\n",
 	} {
 		if !strings.Contains(out, line) {
 			t.Errorf("%q is not in:\n%s", line, out)
@@ -90,7 +93,7 @@ func TestKafkaNeeds(t *testing.T) {
 	}
 	made = append(made, "--admin-user", "admin", "--admin-password-file", o.path("admin"))
 	for range 2 {
-		if out, errs, err := o.run(made...); err != nil || !strings.Contains(out, "3 topics, 1 to write, 2 to read") {
+		if out, errs, err := o.run(made...); err != nil || !strings.Contains(out, "reads the inbox gongji.in.110000") {
 			t.Fatalf("%v %s %s", err, out, errs)
 		}
 	}
@@ -113,7 +116,7 @@ func TestKafkaCheckNamesSettings(t *testing.T) {
 	r.must("kafka needs --make --replicas 1 --admin-user admin --admin-password-file @admin" + flags)
 	r.mustRefuse("kafka check"+flags, "setting: .*gongji.in.110000 .*compression.type=lz4.*compression.type=producer")
 	cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeConfigs}, Err: kerr.TopicAuthorizationFailed, Count: -1})
-	r.must("kafka check"+flags, "Kafka is healthy", "settings of 4 topics.* are unknown.*DescribeConfigs")
+	r.must("kafka check"+flags, "Kafka is healthy", "settings of 3 topics.* are unknown.*DescribeConfigs")
 }
 
 // TestChecksLogInToEveryBroker (R-47): the configured broker responds, but it advertises an address that is closed.
@@ -191,18 +194,18 @@ func TestOfficeNeedsBeforeFirstDirectory(t *testing.T) {
 	o.must(publish)
 }
 
-// TestKafkaNeedsOfInbox (R-35): a region creates its inbox before the directory lists it. Afterward it needs pair
-// topics only with the peers in kafka.pair_topics, and the other pair topics are listed for deletion.
+// TestKafkaNeedsOfInbox (R-35): a region creates its inbox before the directory lists it.
 func TestKafkaNeedsOfInbox(t *testing.T) {
 	t.Parallel()
 	o, _ := kafkaRegion(t)
 	r := &trial{t: t, dir: o.dir}
-	r.copyChanged("gateway.yaml", "admin.yaml", "user: gongji-110000", "user: admin")
+	r.removeInboxes("d.json")
+	o.must(o.signLine("d.json", "a", "d.signed", ""), o.signLine("d.signed", "b", "d.signed", ""))
 	const needs, check = "kafka needs --config @gateway.yaml", "kafka check --config @gateway.yaml"
 	const create = needs + " --make --replicas 1 --admin-user admin --admin-password-file @admin"
-	r.must(create)
+	r.mustRefuse(create, "no inbox.*add --inbox")
 	r.mustRefuse(check+" --inbox", "right: .*gongji.in.110000")
-	r.must(needs+" --inbox", "--topic gongji.110000.310000 --partitions 1",
+	r.must(needs+" --inbox",
 		"--topic gongji.in.110000 --partitions 1 .*LogAppendTime.*retention.bytes.*compression.type=producer",
 		"Write --topic gongji.in. --resource-pattern-type prefixed", "Read --topic gongji.directory .*gongji.in.110000",
 		"--entity-name 'gongji-110000' --add-config producer_byte_rate=1048576")
@@ -214,42 +217,8 @@ func TestKafkaNeedsOfInbox(t *testing.T) {
 			t.Errorf("%s sets a quota:\n%s", flag, out)
 		}
 	}
-	r.must(create+" --inbox", "4 topics, reads the inbox gongji.in.110000")
-	r.must(check+" --inbox", "1 inboxes, 2 lanes")
-	r.mustRefuse(needs+" --obsolete --make", "cannot be used with")
-	r.mustRefuse("kafka needs --config @admin.yaml --obsolete", "current directory cannot be read")
-}
-
-// TestKafkaLeftovers (R-35) follows the pair topics of two regions through a changeover.
-func TestKafkaLeftovers(t *testing.T) {
-	t.Parallel()
-	r := newTrial(t)
-	r.joinRegion()
-	r.copyChanged("110000/n1/gateway.yaml", "110000/n1/apart.yaml", "\nkafka:\n", "\nkafka:\n  pair_topics: ['310000']\n")
-	const plain, apart = " --config @110000/n1/gateway.yaml", " --config @110000/n1/apart.yaml"
-	const create = "kafka needs --make --replicas 1 --mechanism plain --admin-user admin --admin-password-file @one"
-	r.must(create+plain, "2 topics")
-	r.must("kafka needs --obsolete"+plain, "No pair topics can be deleted")
-	r.mustRefuse("kafka check"+apart, "right: .*gongji.110000.310000")
-	for _, code := range []string{"110000", "310000"} { // either region can be the one that goes back
-		r.mustRefuse("kafka check --pair-topics "+code+plain, "right: .*gongji.110000.310000")
-	}
-	r.mustRefuse(create+plain+" --pair-topics 999999", "not a member")
-	r.must(create+plain+" --pair-topics 310000", "4 topics")
-	r.must(create+apart, "4 topics")
-	r.must("kafka needs --obsolete"+apart, "No pair topics can be deleted")
-	r.must("kafka needs --obsolete"+plain, `--delete --if-exists --topic 'gongji..110000..310000\|gongji..310000..110000'`,
-		"--remove --force --topic gongji.110000.310000 --topic gongji.310000.110000\n", "less than a day old")
-
-	r.must("directory open-pair 110000 310000 --until 2099-01-01 --draft @office/draft.json " +
-		"--previous @office/directory.json")
-	r.must(signAs("a"))
-	r.must(signAs("b"))
-	r.must(publishLine, "version 2")
-	r.copyChanged("office/directory.json", "110000/n1/directory.json", "", "")
-	r.must("kafka needs --obsolete"+plain, "Keep gongji.110000.310000", "No pair topics can be deleted")
-	r.ahead = 25 * time.Hour
-	r.must("kafka needs --obsolete"+plain, "--delete")
+	r.must(create+" --inbox", "reads the inbox gongji.in.110000")
+	r.must(check+" --inbox", "1 inboxes")
 }
 
 // TestRejectedPasswordIsSentOnce: repeated logins could lock the authority's Kafka account.

@@ -61,7 +61,7 @@ func TestLinksListWithManyPeers(t *testing.T) {
 		}
 	}
 	if _, notes := runAgainst(t, all, "links list"); !strings.Contains(notes, "\n福建 / Fujian\n") ||
-		!strings.Contains(notes, "Links: 399, shown: 399, with problems (--problems): 1, by inbox: 399") {
+		!strings.Contains(notes, "Links: 399, shown: 399, with problems (--problems): 1.") {
 		t.Errorf("headings and summary: %s", notes)
 	}
 	few := admin.Links{Links: []admin.Link{{Region: "310000", Reachable: true, Heard: time.Now()}, {Region: "350100"}}}

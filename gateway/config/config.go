@@ -219,13 +219,11 @@ type Tuning struct {
 // Timing holds time limits of this node. How long a hold, a leg or a decision waits is protocol, equal on all
 // nodes, and stands in packages payment and hold.
 type Timing struct {
-	Election         time.Duration `yaml:"election"`          // without a heartbeat, a follower stands for leader
-	ResendAfter      time.Duration `yaml:"resend_after"`      // a message without an ack is sent again
-	Heartbeat        time.Duration `yaml:"heartbeat"`         // to each peer region, when nothing else flows
-	UnreachableAfter time.Duration `yaml:"unreachable_after"` // a region not heard of for so long is unreachable
-	QueryTimeout     time.Duration `yaml:"query_timeout"`     // a look-up at the beneficiary's home
-	Shutdown         time.Duration `yaml:"shutdown"`          // requests under way may end
-	Drain            time.Duration `yaml:"drain"`             // a stopping node serves on while requests come
+	Election     time.Duration `yaml:"election"`      // without a heartbeat, a follower stands for leader
+	ResendAfter  time.Duration `yaml:"resend_after"`  // a message without an ack is sent again
+	QueryTimeout time.Duration `yaml:"query_timeout"` // a look-up at the beneficiary's home
+	Shutdown     time.Duration `yaml:"shutdown"`      // requests under way may end
+	Drain        time.Duration `yaml:"drain"`         // a stopping node serves on while requests come
 }
 
 // Sweep is the leader's daily look at the insurance of everybody behind a grant.
@@ -306,13 +304,11 @@ func Default() Config {
 			SnapshotEvery:   time.Hour,
 		},
 		Timing: Timing{
-			Election:         time.Second,
-			ResendAfter:      time.Second,
-			Heartbeat:        time.Second,
-			UnreachableAfter: 5 * time.Second,
-			QueryTimeout:     3 * time.Second,
-			Drain:            5 * time.Second,
-			Shutdown:         5 * time.Second,
+			Election:     time.Second,
+			ResendAfter:  time.Second,
+			QueryTimeout: 3 * time.Second,
+			Drain:        5 * time.Second,
+			Shutdown:     5 * time.Second,
 		},
 		Backup:   Backup{SnapshotEvery: time.Hour, KeepLast: 3, KeepDays: 7, KeepMonths: 6},
 		Audit:    Audit{KeepDays: 183},

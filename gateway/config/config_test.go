@@ -87,7 +87,7 @@ func TestReadRefuses(t *testing.T) {
 		"word for a switch": {func(s string) string {
 			return strings.Replace(s, "\nunsigned: false", "\nunsigned: \"no\"", 1)
 		}},
-		"time without unit": {func(s string) string { return strings.Replace(s, "heartbeat: 1s", "heartbeat: 1x", 1) }},
+		"time without unit": {func(s string) string { return strings.Replace(s, "resend_after: 1s", "resend_after: 1x", 1) }},
 		"not YAML":          {func(string) string { return "\t{" }},
 		"too large":         {func(s string) string { return s + strings.Repeat("#\n", config.FileMax/2) }},
 	} {
@@ -176,7 +176,6 @@ func TestValidate(t *testing.T) {
 		{"rotation.records_per_second", func(c *config.Config) { c.Rotation.RecordsPerSecond = 0 }},
 		{"sweep.unknown_checks", func(c *config.Config) { c.Sweep.UnknownChecks = -1 }},
 		{"sweep.grants_per_second", func(c *config.Config) { c.Sweep.GrantsPerSecond = 0 }},
-		{"timing.heartbeat", func(c *config.Config) { c.Timing.Heartbeat = c.Timing.UnreachableAfter }},
 	} {
 		t.Run(tc.field, func(t *testing.T) {
 			c, err := config.Load(sample)

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"gongji/federation"
 )
 
 // Mechanisms of a login at Kafka.
@@ -20,12 +18,10 @@ const (
 // Kafka is the bus.
 type Kafka struct {
 	Brokers      []string  `yaml:"brokers"`       // host:port, at least one
-	CreateTopics bool      `yaml:"create_topics"` // make the topics of this region's lanes if they are missing
+	CreateTopics bool      `yaml:"create_topics"` // make the topics that this region uses if they are missing
 	Replicas     int       `yaml:"replicas"`      // of topics that are made here
 	TLS          KafkaTLS  `yaml:"tls"`           // all empty: no TLS
 	SASL         KafkaSASL `yaml:"sasl"`          // all empty: no login
-	// PairTopics lists the peers with which this region keeps pair topics although both read an inbox.
-	PairTopics []string `yaml:"pair_topics"`
 }
 
 // KafkaTLS is TLS with the brokers. The files are read again when they have changed.
@@ -43,18 +39,13 @@ type KafkaSASL struct {
 	PasswordFile string `yaml:"password_file"`
 }
 
-func (k *Kafka) validate(p *problems, self string) {
+func (k *Kafka) validate(p *problems) {
 	p.check(len(k.Brokers) > 0 && len(k.Brokers) <= brokersMax, "kafka.brokers",
 		"must list 1 to %d addresses", brokersMax)
 	local := true
 	for i, b := range k.Brokers {
 		p.check(isHostPort(b), "kafka.brokers["+strconv.Itoa(i)+"]", "must be host:port")
 		local = local && isLoopback(b)
-	}
-	for i, peer := range k.PairTopics {
-		field := "kafka.pair_topics[" + strconv.Itoa(i) + "]"
-		p.check(federation.Region(peer).Valid(), field, "must be a six-digit region code")
-		p.check(peer != self, field, "is this region's own code: list only peer regions")
 	}
 	checkRange(p, "kafka.replicas", k.Replicas, 1, 9)
 	p.check((k.TLS.CertFile == "") == (k.TLS.KeyFile == ""), "kafka.tls",

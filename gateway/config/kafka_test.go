@@ -54,15 +54,3 @@ func TestKafkaFilesBesideTheConfiguration(t *testing.T) {
 		t.Errorf("%s, %v, want %s", c.Kafka.SASL.PasswordFile, err, want)
 	}
 }
-
-// TestPairTopicsListOnlyPeers: a region cannot keep pair topics with itself.
-func TestPairTopicsListOnlyPeers(t *testing.T) {
-	c, err := config.Load(sample)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.Kafka.PairTopics = []string{"310000", c.Region}
-	if err = c.Validate(); err == nil || !strings.Contains(err.Error(), "kafka.pair_topics[1]: is this region's own") {
-		t.Error(err)
-	}
-}

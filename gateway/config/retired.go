@@ -29,6 +29,17 @@ var retiredKeys = []struct {
 		EN: "remove the key once all nodes are upgraded, because imports always need two operators",
 		ZH: "导入始终须由两名操作员办理，所有节点升级后请删除此项",
 	}},
+	{"kafka.pair_topics", []string{"[]"}, bilingual.Text{
+		EN: "remove the key, because regions connect only through their inboxes. The peers need not change anything",
+		ZH: "统筹区之间只通过收件箱连接，请删除此项。对端无需任何改动",
+	}},
+	{"timing.heartbeat", nil, withoutHeartbeats},
+	{"timing.unreachable_after", nil, withoutHeartbeats},
+}
+
+var withoutHeartbeats = bilingual.Text{
+	EN: "remove the key, because regions send no heartbeats. timing.query_timeout decides when a peer is unreachable",
+	ZH: "统筹区之间不再发送心跳，请删除此项。对端是否无法连通由 timing.query_timeout 决定",
 }
 
 // Retired is a key that was dropped from the file.

@@ -57,6 +57,25 @@ func TestApproveImportsIsRetired(t *testing.T) {
 	}
 }
 
+// TestPairTopicsAreRetired (R-35): a node starts with the settings of 0.6.0 unless it has asked for topics of its own.
+func TestPairTopicsAreRetired(t *testing.T) {
+	t.Parallel()
+	for value, isHarmless := range map[string]bool{"[]": true, "": true, `["310000"]`: false, "[310000]": false} {
+		path := filepath.Join(t.TempDir(), "gateway.yaml")
+		text := strings.NewReplacer("\n  replicas:", "\n  pair_topics: "+value+"\n  replicas:",
+			"\n  resend_after:", "\n  heartbeat: 2s\n  unreachable_after: 9s\n  resend_after:").Replace(readFile(t, sample))
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := config.Load(path); (err == nil) != isHarmless {
+			t.Errorf("%s: %v", value, err)
+		}
+		if c, err := config.LoadForRestore(path); err != nil || len(c.ListRetired()) != 3 {
+			t.Errorf("%s: a restore finds %v, %v", value, c.ListRetired(), err)
+		}
+	}
+}
+
 func namesStep(err error) bool {
 	text := bilingual.Describe(err)
 	return errors.Is(err, config.ErrInvalid) && strings.Contains(text.EN, ": admin_tls.min_tls: ") &&

@@ -191,7 +191,7 @@ func (c Config) validatePeers(p *problems) {
 }
 
 func (c Config) validateFederation(p *problems) {
-	c.Kafka.validate(p, c.Region)
+	c.Kafka.validate(p)
 	p.require(c.Directory.File, "directory.file")
 	n := len(c.Directory.Roots)
 	p.check(n > 0 && n <= rootsMax, "directory.roots", "must list 1 to %d keys", rootsMax)
@@ -274,12 +274,9 @@ func (t Tuning) validate(p *problems) {
 func (t Timing) validate(p *problems) {
 	checkRange(p, "timing.election", t.Election, 50*time.Millisecond, time.Minute)
 	checkRange(p, "timing.resend_after", t.ResendAfter, 50*time.Millisecond, time.Minute)
-	checkRange(p, "timing.heartbeat", t.Heartbeat, 50*time.Millisecond, time.Minute)
-	checkRange(p, "timing.unreachable_after", t.UnreachableAfter, 100*time.Millisecond, 10*time.Minute)
 	checkRange(p, "timing.query_timeout", t.QueryTimeout, 100*time.Millisecond, time.Minute)
 	checkRange(p, "timing.drain", t.Drain, 0, time.Minute)
 	checkRange(p, "timing.shutdown", t.Shutdown, 0, time.Minute)
-	p.check(t.Heartbeat < t.UnreachableAfter, "timing.heartbeat", "must be shorter than unreachable_after")
 }
 
 func isHostPort(addr string) bool {

@@ -83,7 +83,7 @@ func (f finance) want(want, line string, more ...string) string {
 // TestBankCommands takes a transfer from the payment list to a matched statement, and back.
 func TestBankCommands(t *testing.T) {
 	t.Parallel()
-	f := newPairTestbed(t, beijing, shanghai)
+	f := newTestbed(t, beijing, shanghai)
 	home, origin := f.newNodes(beijing, 1)[0], f.newNodes(shanghai, 1)[0]
 	startAll(t, home, origin)
 	server := httptest.NewServer(home.node.Admin())

@@ -117,7 +117,7 @@ func (n *Node) checkBus(ctx context.Context) bool {
 	}
 	n.declarePeers(dir)
 	if w := n.busWatch; w.watched != dir {
-		w.watched, w.topics = dir, kafkabus.NewWatch(n.lookAtBus, kafkabus.RoutesOf(dir, n.self, n.cfg.Kafka.PairTopics))
+		w.watched, w.topics = dir, kafkabus.NewWatch(n.lookAtBus, dir.Routes(n.self))
 	}
 	troubles, err := n.busWatch.topics.Look(ctx)
 	if errors.Is(err, context.Canceled) { // the node ends

@@ -20,7 +20,7 @@ import (
 // TestClearingCommands (R-29) follows docs/operations/clearing.md.
 func TestClearingCommands(t *testing.T) {
 	t.Parallel()
-	f := newPairTestbed(t, beijing, shanghai)
+	f := newTestbed(t, beijing, shanghai)
 	home, origin := f.newNodes(beijing, 1)[0], f.newNodes(shanghai, 1)[0]
 	startAll(t, home, origin)
 	bj, sh := httptest.NewServer(home.node.Admin()), httptest.NewServer(origin.node.Admin())
@@ -68,7 +68,7 @@ func TestClearingCommands(t *testing.T) {
 	}
 	for name, want := range map[string]string{
 		"s.csv":  `(?s)total,1234.50,1234.50,0.00.*,'=1\+1,.*` + day.String() + "\t,1234.50,0.00,-1234.50",
-		"s.json": `110000 pays 310000 123450\\n","signatures"`, "s.xlsx": "sheet6.xml", "m.csv": id + ",p-310000-a,-1234.50",
+		"s.json": `gongji clearing 2.*110000 pays 310000 123450\\n`, "s.xlsx": "sheet6.xml", "m.csv": id + ",p-310000-a,-1234.50",
 	} {
 		file, line := filepath.Join(f.dir, name), "clearing export"
 		if name == "m.csv" {

@@ -21,6 +21,7 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/simtest/regiontest"
 )
 
 // runUntil repeats a command until its output matches, and returns the match.
@@ -88,7 +89,7 @@ func (p *testNode) settleAsPrinted(t *testing.T, hold string) {
 // removed pair, and those for a shortfall. Then the leader changes, and a payment crosses the regions.
 func TestClearingRunbook(t *testing.T) {
 	t.Parallel()
-	f := newPairTestbed(t, beijing, shanghai)
+	f := newTestbed(t, beijing, shanghai)
 	payer, child := newInsured(beijing, 1, "郑一", "5000.00"), newInsured(shanghai, 2, "郑二", "0.00")
 	child.Scheme = "390"
 	homes, sh := f.newNodes(beijing, 3), f.newNodes(shanghai, 1, child)[0]
@@ -143,14 +144,17 @@ func TestClearingRunbook(t *testing.T) {
 	}
 
 	owe("h-310000-b-1", day-1)
-	pairs := f.keys.Data.Pairs
-	f.publishDirectory(func(d *federation.DirectoryData) { d.Pairs = []federation.Pair{} }, all...)
+	f.publishDirectory(func(d *federation.DirectoryData) { d.Pairs = []federation.Pair{}; regiontest.RemoveInboxes(d) }, all...)
 	for p, peer := range map[*testNode]string{bj: "310000", sh: "110000"} {
 		p.runUntil(t, "pair removed", "clearing show")
 		p.runUntil(t, "was created|has signed but uncleared days", "clearing close-out --peer "+peer)
 		p.runUntil(t, "rounds: 2", "clearing show")
 	}
-	f.publishDirectory(func(d *federation.DirectoryData) { d.Pairs = pairs }, all...)
+	f.publishDirectory(func(d *federation.DirectoryData) {
+		for i := range d.Members {
+			d.Members[i].Protocol = federation.ProtocolInbox
+		}
+	}, all...)
 	if status, old := sh.askAdmin(http.MethodGet, "/admin/v1/directory/2"); !strings.Contains(string(old), "signatures") {
 		t.Errorf("the replaced directory: %d %s", status, old)
 	}

@@ -16,7 +16,7 @@ const confirmClockPrefix = "confirm-clock "
 
 func (n *Node) openClockGuard() error {
 	n.clockGuard = &clockcheck.Guard{Deps: clockcheck.Deps{
-		Log: n.log, Ledger: n.ledger, Bus: n.bus, Sealer: n.sealer, Core: n.deps.Core, Heartbeat: n.deps.Settle.Heartbeat,
+		Log: n.log, Ledger: n.ledger, Bus: n.bus, Sealer: n.sealer, Core: n.deps.Core,
 		Now: n.deps.Clock, Confirmed: n.deps.ConfirmedClock, Random: n.deps.Random, Logger: n.deps.Logger,
 	}}
 	return nil

@@ -22,7 +22,7 @@ import (
 // ErrSuperseded is returned by Run, and by New at every later start, when the region was restored on other nodes.
 var ErrSuperseded = generation.ErrSuperseded
 
-// defaultPeerWait covers a connection to Kafka and a few heartbeats.
+// defaultPeerWait covers a connection to Kafka and a few greetings.
 const defaultPeerWait = 5 * time.Second
 
 // readMarkers runs before anything is opened, because opening a database already contacts it.

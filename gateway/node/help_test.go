@@ -110,10 +110,10 @@ func newTestbed(t testing.TB, codes ...federation.Region) *testbed {
 	return newTestbedWith(t, regiontest.Config{Absent: codes})
 }
 
-// newPairTestbed makes a federation whose members use pair topics.
+// newPairTestbed makes a federation whose pairs have entries.
 func newPairTestbed(t testing.TB, codes ...federation.Region) *testbed {
 	t.Helper()
-	return newTestbedWith(t, regiontest.Config{Absent: codes, NoInboxes: true})
+	return newTestbedWith(t, regiontest.Config{Absent: codes, ListsPairs: true})
 }
 
 // newTestbedWith makes a federation of the regions in c.Absent.

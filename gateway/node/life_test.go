@@ -119,7 +119,9 @@ func deliverGrant(t *testing.T, p *testNode, protocol uint16) {
 // has an older protocol. A death is not.
 func TestNewNumberWithAnOlderRegion(t *testing.T) {
 	t.Parallel()
-	p := newPairTestbed(t, shanghai, beijing).newNodes(shanghai, 1)[0]
+	p := newTestbedWith(t, regiontest.Config{
+		Absent: []federation.Region{shanghai, beijing}, ListsPairs: true, Directory: regiontest.RemoveInboxes,
+	}).newNodes(shanghai, 1)[0]
 	startAll(t, p)
 	deliverGrant(t, p, federation.ProtocolWallet-1)
 	r := p.postLifeEvents(nil, newNumberBody(2)).Results[0]

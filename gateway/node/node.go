@@ -221,8 +221,7 @@ func (d Deps) withDefaults(cfg config.Config) Deps {
 	d.Settled = cmp.Or(d.Settled, federation.ClockSkewMax)
 	if d.Settle == (exchange.Timing{}) {
 		d.Settle = exchange.DefaultTiming()
-		d.Settle.Resend, d.Settle.Heartbeat = cfg.Timing.ResendAfter, cfg.Timing.Heartbeat
-		d.Settle.Unreachable, d.Settle.Query = cfg.Timing.UnreachableAfter, cfg.Timing.QueryTimeout
+		d.Settle.Resend, d.Settle.Query = cfg.Timing.ResendAfter, cfg.Timing.QueryTimeout
 		d.Settle.SweepFrom, d.Settle.SweepRate = time.Duration(cfg.Sweep.FromHour)*time.Hour, cfg.Sweep.GrantsPerSecond
 		d.Settle.UnknownMax = cfg.Sweep.UnknownChecks
 	}
@@ -323,7 +322,7 @@ func (n *Node) openExchange() error {
 	}
 	n.exchange, err = exchange.New(exchange.Deps{
 		Self: n.self, Log: n.log, Ledger: n.ledger, Bus: n.bus, Sealer: n.sealer, Ring: n.sealer.ring, Vault: n.vault,
-		NewLaneSealer: n.sealer.newLaneSealer, MAC: n.sealer.suite.MAC, PairTopics: n.cfg.Kafka.PairTopics,
+		NewLaneSealer: n.sealer.newLaneSealer, MAC: n.sealer.suite.MAC,
 		Tickets: evidence.NewTickets(n.self, n.sealer.newLaneSealer()), HadKeyOutage: n.guard.hadOutage,
 		HadKeyTrouble: n.guard.hadTrouble, Core: n.deps.Core, Now: n.deps.Clock, Random: n.deps.Random,
 		Logger: n.deps.Logger, Metrics: metrics, Timing: n.deps.Settle, CoreCalls: n.cfg.Adapter.CountConnections(),

@@ -25,7 +25,7 @@ func (n *Node) watchReadiness(ctx context.Context) error {
 			began = true
 			ticker.Reset(busEvery)
 		}
-		if !began && n.deps.Host != nil { // dozens start at once, and each check asks Kafka about all lanes of a region
+		if !began && n.deps.Host != nil { // dozens start at once, and each check asks Kafka about all inboxes
 			every = min(every+every/2, busEvery)
 			ticker.Reset(every)
 		}

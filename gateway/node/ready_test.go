@@ -98,13 +98,13 @@ func TestReadyWithoutKafka(t *testing.T) {
 func TestReadyWithOneMissingTopic(t *testing.T) {
 	t.Parallel()
 	const fuzhou federation.Region = "350100"
-	f := newPairTestbed(t, beijing, shanghai, fuzhou)
+	f := newTestbed(t, beijing, shanghai, fuzhou)
 	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.Ports(0))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)
-	lanes := f.keys.Directory.Lanes(beijing)
+	lanes := f.keys.Directory.Routes(beijing)
 	create := func(l federation.Lane) {
 		if err := c.CreateTopic(l.Topic(), 1, nil); err != nil {
 			t.Fatal(err)

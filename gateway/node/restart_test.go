@@ -120,7 +120,7 @@ func TestRollingRestart(t *testing.T) {
 		tuning := &p.deps.Tuning
 		tuning.Heartbeat, tuning.Election, tuning.LeaderLease = 3*time.Second, 3*time.Second, 3*time.Second
 		tuning.SnapshotThreshold, p.cfg.Timing.Election, p.cfg.Timing.Shutdown = 1<<20, 5*time.Second, patience
-		p.deps.Settle.Query, p.deps.Settle.Unreachable = patience, patience
+		p.deps.Settle.Query = patience
 		balancer.addrs = append(balancer.addrs, p.cfg.Listen.API)
 	}
 	startAll(t, append(nodes[:3:3], home)...)

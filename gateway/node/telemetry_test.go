@@ -70,7 +70,7 @@ func TestTraceAndLog(t *testing.T) {
 	nodes := slices.Concat(f.newNodes(shanghai, 1), f.newNodes(beijing, 1, payer), f.newNodes(third, 1, child))
 	for _, p := range nodes {
 		p.graceful, p.cfg.Traces = true, config.Traces{Endpoint: collector.URL, CAFile: ca, Percent: 100}
-		p.deps.Settle.Query, p.deps.Settle.Unreachable = patience, patience
+		p.deps.Settle.Query = patience
 	}
 	startAll(t, nodes...)
 	m := household{payer: personOf(beijing, payer), child: personOf(third, child), sh: dial(t, nodes[0])}

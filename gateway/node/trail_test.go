@@ -17,7 +17,7 @@ import (
 // bundle has no clearing.
 func TestBothRegionsShowAPaymentsDay(t *testing.T) {
 	t.Parallel()
-	f := newPairTestbed(t, beijing, shanghai)
+	f := newTestbed(t, beijing, shanghai)
 	payer, child := newInsured(shanghai, 921, "郑一", "5000.00"), newInsured(shanghai, 922, "郑二", "0.00")
 	family := &household{payer: personOf(shanghai, payer), child: personOf(shanghai, child)}
 	home, visit := f.newNodes(shanghai, 1, payer, child)[0], f.newNodes(beijing, 1)[0]

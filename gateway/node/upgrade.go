@@ -73,7 +73,8 @@ func (n *Node) chooseStateMachine() consensus.StateMachine {
 func (n *Node) openUpgrade() error {
 	d := upgrade.Deps{
 		Log: n.log.ungatedLog, Ledger: n.ledger, Config: n.cfg.Upgrade, Logger: n.deps.Logger,
-		Ask: func(ctx context.Context) map[string]int { return n.members.AskEffects(ctx) }, // It is made later.
+		Excuse: markersOf(n.deps.FS, n.cfg.DataDir),
+		Ask:    func(ctx context.Context) map[string]int { return n.members.AskEffects(ctx) }, // It is made later.
 	}
 	if n.deps.Core != nil && !n.practice {
 		d.SampleCore, d.HasCoreFault = n.sampleCore, func() bool { return n.listOpenings() != nil }

@@ -63,6 +63,9 @@ func (n *Node) listPaymentBlocks() []admin.Finding {
 				"成员目录已暂停或关闭本统筹区").
 				Fix("Contact the federation authority.", "请联系联盟办公室。")))
 	}
+	if lacking := d.ListWithoutInbox(n.self); len(lacking) > 0 {
+		out = append(out, fitness.Export("", "payments", fitness.JudgeInboxes(lacking)))
+	}
 	return out
 }
 

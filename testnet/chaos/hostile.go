@@ -24,9 +24,7 @@ const GoodputGoal = 0.9
 const (
 	windowLong = 5 * time.Second // short, since other programs use the machine too
 	windowMin  = time.Second
-	drainFirst = time.Minute            // a region reads a flood slowly, to limit what it costs: it gets a minute,
-	drainEach  = 150 * time.Millisecond // and this time for each record,
-	drainMax   = 15 * time.Minute       // but not more in total
+	drainMax   = time.Minute // for the regions to work off a flood
 	quietWait  = 30 * time.Second
 	quietPause = 200 * time.Millisecond
 )
@@ -45,7 +43,7 @@ var (
 type HostileOptions struct {
 	Data     string        // the federation's folder
 	Duration time.Duration // of all measurements together, half of them with the flood
-	Flood    int           // records a second on each of the member's lanes
+	Flood    int           // records a second that the member writes to each inbox
 	Kinds    []string      // of the flood; see hostile.FloodKinds
 	Load     load.Options  // the duration and tolerance are set here
 	Session  topology.Session
@@ -113,7 +111,7 @@ type hostileRun struct {
 }
 
 // RunHostile admits a fourth member with valid keys and has it attack. First it plays all attacks while nobody else
-// does anything, and compares the books before and after. Then it floods the lanes in every second pair of
+// does anything, and compares the books before and after. Then it floods the inboxes in every second pair of
 // measurements, while the other members make as many payments as they can. At last it breaks its links and is
 // expelled, and the invariants are checked. After an error the report has what was measured so far. Errors: ErrAttack,
 // ErrMoved, ErrDuration, load.ErrFailed, topology.ErrOther if the member was in this federation before, the context's.
@@ -264,17 +262,10 @@ func (r *hostileRun) measureGoodput(ctx context.Context) error {
 		plan.Regions = append(plan.Regions, s.Code)
 	}
 	g := &r.report.Goodput
-	var read map[federation.Region]float64
 	loaded, steps, err := load.Alternate(ctx, o, load.Alternation{
 		Windows: 2 * pairs,
-		Begin: func(ctx context.Context) error {
-			var failed error
-			if read, failed = r.recordsRead(ctx); failed != nil {
-				return failed
-			}
-			return r.who.Flood(ctx, plan)
-		},
-		End: func(ctx context.Context) error { return r.endFlood(ctx, read) },
+		Begin:   func(ctx context.Context) error { return r.who.Flood(ctx, plan) },
+		End:     r.endFlood,
 	})
 	r.report.Load, g.Goal, g.Errors = loaded, GoodputGoal, loaded.Errors
 	g.addWindows(steps)
@@ -308,35 +299,18 @@ func (g *Goodput) addWindows(steps []load.Step) {
 
 // endFlood ends the flood and waits until the regions have read it: the rest of it would slow down the next
 // measurement.
-func (r *hostileRun) endFlood(ctx context.Context, read map[federation.Region]float64) error {
+func (r *hostileRun) endFlood(ctx context.Context) error {
 	flooded, err := r.who.EndFlood(ctx)
 	r.report.Goodput.Floods = append(r.report.Goodput.Floods, flooded)
 	if err != nil {
 		return err
 	}
 	began := time.Now()
-	wait := drainFirst
-	for _, n := range flooded.Records {
-		wait = max(wait, drainFirst+time.Duration(n)*drainEach)
-	}
-	ctx, cancel := context.WithTimeout(ctx, min(wait, drainMax))
+	ctx, cancel := context.WithTimeout(ctx, drainMax)
 	defer cancel()
-	err = r.watch.AwaitDrained(ctx, topology.FourthRegion, read, flooded)
+	err = r.watch.AwaitDrained(ctx, topology.FourthRegion, flooded)
 	r.report.Goodput.Drain += time.Since(began).Seconds()
 	return err
-}
-
-// recordsRead returns how many of the member's records each region has read.
-func (r *hostileRun) recordsRead(ctx context.Context) (map[federation.Region]float64, error) {
-	out := map[federation.Region]float64{}
-	for _, s := range r.o.Session.Regions {
-		var err error
-		if out[federation.Region(s.Code)], err = r.watch.CountRecordsRead(ctx, federation.Region(s.Code),
-			topology.FourthRegion); err != nil {
-			return nil, err
-		}
-	}
-	return out, nil
 }
 
 // addDelays adds up how long the regions let the flood wait, and the refusals without an audit line.

@@ -54,9 +54,8 @@ type benchCommand struct {
 
 	Silence time.Duration `hidden:"" help:"Duration of the silence with --delay, for tests." default:"35s"`
 
-	Peers      int           `help:"Measure one region with N light peers, instead of comparing." placeholder:"N"`
-	PairTopics bool          `help:"With --peers: use pair topics and heartbeats instead of inboxes."`
-	Phase      time.Duration `help:"With --peers or --grants: duration of each load or watched job." default:"20s"`
+	Peers int           `help:"Measure one region with N light peers, instead of comparing." placeholder:"N"`
+	Phase time.Duration `help:"With --peers or --grants: duration of each load or watched job." default:"20s"`
 
 	Grants int    `help:"Measure a region with N grants (a multiple of 1000). Needs PostgreSQL." placeholder:"N"`
 	Data   string `help:"With --grants: keep the built state here, and reuse it." type:"path" placeholder:"DIR"`
@@ -149,8 +148,6 @@ func (b *benchCommand) checkFlags() error {
 		return usage.Errorf("%w: --runs 0 needs --long, --overload, --season or --delay", ErrUsage)
 	case b.Peers != 0 && (b.Overload || b.Season || b.Delay != 0):
 		return usage.Errorf("%w: --peers cannot be combined with --overload, --season or --delay", ErrUsage)
-	case b.Peers == 0 && b.PairTopics:
-		return usage.Errorf("%w: --pair-topics needs --peers", ErrUsage)
 	}
 	if broker, _ := netip.ParseAddrPort(b.Kafka); b.Kafka != "" && (b.Delay == 0 || !broker.Addr().IsLoopback()) {
 		return usage.Errorf("%w: --kafka needs --delay, and a loopback address such as 127.0.0.1:9092", ErrUsage)
@@ -166,7 +163,7 @@ func (b *benchCommand) runWithPeers(ctx context.Context, s outputStreams, self s
 		return usage.Errorf("%w: out of range (超出范围): --peers 1 to %d, --phase 1s to 5m", ErrUsage, topology.WidePeersMax)
 	}
 	report, err := scale.Run(ctx, scale.Options{
-		Self: self, BasePort: b.BasePort, Peers: b.Peers, PairTopics: b.PairTopics, Phase: b.Phase, Profiles: b.Profiles,
+		Self: self, BasePort: b.BasePort, Peers: b.Peers, Phase: b.Phase, Profiles: b.Profiles,
 		Progress: s.err,
 	})
 	if err != nil {

@@ -62,7 +62,6 @@ func TestUsage(t *testing.T) {
 		{"chaos", "--hostile", "--kinds", "rain"},
 		{"bench", "--peers", "512"},
 		{"bench", "--peers", "8", "--overload"},
-		{"bench", "--pair-topics"},
 		{"bench", "--grants", "1500"},
 		{"bench", "--grants", "1000", "--season"},
 		{"bench", "--data", "states"},

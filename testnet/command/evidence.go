@@ -10,11 +10,14 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 
 	"gongji/gateway/client"
-	gateway "gongji/gateway/command"
 	"gongji/gateway/config"
+	"gongji/gateway/trust"
+	"gongji/gateway/usage"
 	"gongji/testnet/narrate"
 	"gongji/testnet/story"
 	"gongji/testnet/topology"
@@ -43,15 +46,13 @@ func showEvidence(ctx context.Context, out io.Writer, session topology.Session, 
 		if err = os.WriteFile(file, bundle, 0o600); err != nil {
 			return err
 		}
-		return verifyEvidence(ctx, out, session, topology.Layout{Dir: dir}, file)
+		return verifyEvidence(out, session, topology.Layout{Dir: dir}, file, bundle)
 	}
 	return nil
 }
 
-// verifyEvidence runs `gateway evidence verify` on the file and prints the first lines.
-func verifyEvidence(ctx context.Context, out io.Writer, session topology.Session, l topology.Layout,
-	file string,
-) error {
+// verifyEvidence prints the first sentences that a bundle proves, and the command that shows all.
+func verifyEvidence(out io.Writer, session topology.Session, l topology.Layout, file string, bundle []byte) error {
 	c, err := config.Load(l.Config(session.Regions[0].Nodes[0].ID))
 	if err != nil {
 		return err
@@ -64,20 +65,31 @@ func verifyEvidence(ctx context.Context, out io.Writer, session topology.Session
 	if err = topology.WriteFile(rootsFile, roots); err != nil {
 		return err
 	}
-	args := []string{"evidence", "verify", file, "--directory", l.Directory(), "--roots", rootsFile}
-	if language := narrate.Of(out).Language; language != "" {
-		args = append(args, "--lang", string(language))
+	trusted, err := c.Directory.TrustedRoots()
+	directory, unread := os.ReadFile(l.Directory())
+	if err = errors.Join(err, unread); err != nil {
+		return err
 	}
-	var said, wrong bytes.Buffer
-	program := gateway.Program{Stdout: &said, Stderr: &wrong}
-	if err = program.Run(ctx, args); err != nil && !errors.Is(err, gateway.ErrDoubtful) {
-		return fmt.Errorf("testnet: verify the evidence: %w: %s", err, wrong.String())
+	report, err := trust.VerifyEvidence(bundle, bytes.TrimSpace(directory), trusted)
+	if err != nil {
+		return fmt.Errorf("testnet: verify the evidence: %w", err)
 	}
-	lines := strings.Split(strings.TrimSpace(said.String()), "\n")
-	err = narrate.Line(out, "\n── Evidence for the hospital bill, verified offline 离线验证\n%s", strings.Join(
-		lines[:min(len(lines), 1+sentencesShown)], "\n"))
-	if more := len(lines) - 1 - sentencesShown; err == nil && more > 0 {
-		err = narrate.Line(out, "… %d more lines: go run ./gateway %s", more, strings.Join(args, " "))
+	var lines []string
+	language := narrate.Of(out).Language
+	for _, l := range slices.Concat(report.Doubts, report.Lines) {
+		at := l.Time.Format(time.RFC3339) + " "
+		if language != usage.English {
+			lines = append(lines, at+l.ZH)
+		}
+		if language != usage.Chinese {
+			lines = append(lines, at+l.EN)
+		}
+	}
+	shown := lines[:min(len(lines), sentencesShown)]
+	err = narrate.Line(out, "\n── Evidence for the hospital bill, verified offline 离线验证\n%s", strings.Join(shown, "\n"))
+	if more := len(lines) - len(shown); err == nil && more > 0 {
+		err = narrate.Line(out, "… %d more lines: go run ./gateway %s", more,
+			fmt.Sprint("evidence verify ", file, " --directory ", l.Directory(), " --roots ", rootsFile))
 	}
 	return err
 }

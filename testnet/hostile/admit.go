@@ -20,15 +20,10 @@ import (
 // inForceWait bounds the wait until every node uses a new directory.
 const inForceWait = 30 * time.Second
 
-// Admit admits the fourth member to the federation of a data folder: it makes the topics and a new directory, and
+// Admit admits the fourth member to the federation of a data folder: it makes its inbox and a new directory, and
 // returns when every node uses it. Error: topology.ErrOther if the member was in this federation before.
 func Admit(ctx context.Context, data string, s topology.Session) error {
-	var topics []string
-	for _, r := range s.Regions {
-		there := federation.Lane{From: federation.Region(r.Code), To: topology.FourthRegion}
-		back := federation.Lane{From: there.To, To: there.From}
-		topics = append(topics, there.Topic(), back.Topic())
-	}
+	topics := []string{federation.Inbox(topology.FourthRegion).Topic()}
 	if err := broker.CreateTopics(ctx, s.Kafka[0], topics); err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ const (
 	Capture Kind = "captures another's" // captures, releases or refunds holds of others
 	Ask     Kind = "asks for another's" // asks for grants and statements of others
 	Replay  Kind = "replays"            // repeats, returns or changes earlier parcels
-	Forge   Kind = "forges a sender"    // uses another sender's name, or another's lane
+	Forge   Kind = "forges a sender"    // uses another sender's name, or another's tag
 	Break   Kind = "breaks its link"    // forks the link, or begins it anew
 )
 
@@ -65,8 +65,9 @@ type Attack struct {
 	Counter string `json:"counter"`
 	Stage   Stage  `json:"-"`
 
-	lane    federation.Lane
-	records func() ([][]byte, error) // makes the records when they are sent; the last one is the attack
+	parcel  func() ([]byte, error) // makes the parcel when it is sent
+	tag     []byte                 // precedes the parcel; nil: the member's own
+	isTwice bool                   // the record is written twice, and the second is the attack
 }
 
 // isAlike reports whether the audit lines of two attacks would differ only in Value. The audit log keeps one such line

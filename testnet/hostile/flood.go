@@ -16,7 +16,7 @@ import (
 
 // FloodPlan says what a flood consists of.
 type FloodPlan struct {
-	Rate    int           `json:"rate"`      // records a second on each lane, by the clock
+	Rate    int           `json:"rate"`      // records a second in each inbox, by the clock
 	Length  time.Duration `json:"length_ns"` // for how long new parcels are made in advance
 	Kinds   []string      `json:"kinds"`     // some of FloodKinds, in turn; empty: all
 	Regions []string      `json:"regions"`   // the flooded regions
@@ -48,7 +48,7 @@ func FloodKinds() []string {
 
 // Sizes of a flood.
 const (
-	floodEvery  = 100 * time.Millisecond // one write a lane: more would slow down the broker
+	floodEvery  = 100 * time.Millisecond // one write an inbox: more would slow down the broker
 	noiseSize   = 2048
 	perParcel   = 8 // messages in each parcel that has any
 	poolMax     = 60_000
@@ -220,12 +220,12 @@ func (x *FourthMember) writeFlood(ctx context.Context, f *flood, p *floodPool, r
 		}
 		batch := make([][]byte, due)
 		for i := range batch {
-			batch[i] = p.nextRecord()
+			batch[i] = x.Wrap(p.to, p.nextRecord())
 			f.bytes.Add(int64(len(batch[i])))
 		}
-		// A write that has begun is finished: the number counted here is compared with what the regions read.
+		// A write that has begun is finished, so that the count is exact.
 		within, cancel := context.WithTimeout(context.WithoutCancel(ctx), putWait)
-		_, err := x.Bus.Put(within, x.Lane(p.to), batch...)
+		_, err := x.Bus.Put(within, federation.Inbox(p.to), batch...)
 		cancel()
 		if err != nil {
 			return err

@@ -15,18 +15,20 @@ import (
 // oversize is a size that the broker accepts and that no parcel may have, in bytes.
 const oversize = 1_000_000
 
-// addParcelAttack adds an attack by one record, on the member's own lane or on another's. The region must refuse it
-// for the reason why.
+// addParcelAttack adds an attack by one parcel with the member's own tag. The region must refuse it for the reason why.
 func (x *FourthMember) addParcelAttack(
-	kind Kind, name string, lane federation.Lane, why federation.Refusal, record func() ([]byte, error),
+	kind Kind, name string, at federation.Region, why federation.Refusal, parcel func() ([]byte, error),
 ) {
 	x.addAttack(Attack{
-		Kind: kind, Name: name, At: lane.To, Peer: lane.From, Event: parcelEvent, Reason: string(why), Attr: attrOffset,
-		Counter: parcelsRefused, lane: lane, records: func() ([][]byte, error) {
-			r, err := record()
-			return [][]byte{r}, err
-		},
+		Kind: kind, Name: name, At: at, Peer: x.Self, Event: parcelEvent, Reason: string(why), Attr: attrOffset,
+		Counter: parcelsRefused, parcel: parcel,
 	})
+}
+
+// addInboxAttack adds an attack that the inbox of the payer's home region counts without attributing it to anybody.
+func (x *FourthMember) addInboxAttack(a Attack) {
+	a.At, a.Peer, a.Counter = x.facts.payerHome(), x.facts.visitRegion(), inboxRecords
+	x.addAttack(a)
 }
 
 // attrOffset is the attribute of an audit line with the record's offset.
@@ -35,13 +37,13 @@ const attrOffset = "offset"
 // lastRecord returns the last record that one region wrote for another, and the parcel in it. In a running
 // federation, every region has written to each peer.
 func (x *FourthMember) lastRecord(ctx context.Context, from, to federation.Region) ([]byte, []byte, error) {
-	route := x.Route(from, to)
+	route := federation.Inbox(to)
 	records, err := x.Bus.ReadAll(ctx, route)
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, r := range slices.Backward(records) {
-		if parcel, ok := ParcelFrom(route, from, r.Value); ok {
+		if parcel, ok := ParcelFrom(from, r.Value); ok {
 			return r.Value, parcel, nil
 		}
 	}
@@ -51,10 +53,10 @@ func (x *FourthMember) lastRecord(ctx context.Context, from, to federation.Regio
 // addReplays adds attacks that repeat, return and change earlier parcels.
 func (x *FourthMember) addReplays(ctx context.Context) error {
 	f := &x.facts
-	own := x.Lane(f.payerHome())
-	fresh := func() ([]byte, error) { return x.NewParcel(own.To) }
+	home := f.payerHome()
+	fresh := func() ([]byte, error) { return x.NewParcel(home) }
 	sealed := func() ([]byte, error) {
-		return x.NewParcel(own.To, x.NewMessage(federation.Query, EncodeBody(KindQuote, nil),
+		return x.NewParcel(home, x.NewMessage(federation.Query, EncodeBody(KindQuote, nil),
 			ClearPerson(f.Pair.Beneficiary)))
 	}
 	bent := func(good func() ([]byte, error), change func(record []byte) []byte) func() ([]byte, error) {
@@ -66,41 +68,34 @@ func (x *FourthMember) addReplays(ctx context.Context) error {
 			return change(record), nil
 		}
 	}
-	_, back, err := x.lastRecord(ctx, own.To, own.From)
+	_, back, err := x.lastRecord(ctx, home, x.Self)
 	if err != nil {
 		return err
 	}
-	x.addAttack(Attack{
-		Kind: Replay, Name: "the same parcel twice", At: own.To, Peer: x.Self, Event: parcelEvent,
-		Reason: string(federation.RefusedReplayed), Attr: attrOffset, Counter: parcelsRefused, lane: own,
-		records: func() ([][]byte, error) {
-			record, err := fresh()
-			return [][]byte{record, record}, err
-		},
-	})
-	x.addParcelAttack(Replay, "a parcel sent back to its sender", own, federation.RefusedReflected,
-		func() ([]byte, error) { return back, nil })
-	x.addParcelAttack(Replay, "modified encrypted content", own, federation.RefusedSeal,
+	x.addParcelAttack(Replay, "modified encrypted content", home, federation.RefusedSeal,
 		bent(sealed, func(r []byte) []byte { return FlipBit(r, len(r)-1) }))
-	x.addParcelAttack(Replay, "a header modified after signing", own, federation.RefusedSignature,
+	x.addParcelAttack(Replay, "a header modified after signing", home, federation.RefusedSignature,
 		bent(fresh, func(r []byte) []byte { return FlipBit(r, FindParts(r).Header+HeaderParcel) }))
-	x.addParcelAttack(Replay, "a parcel dated in the future", own, federation.RefusedClockSkew, func() ([]byte, error) {
-		return x.Pack(own.To, federation.Content{Time: time.Now().Add(time.Hour)})
+	x.addParcelAttack(Replay, "a parcel dated in the future", home, federation.RefusedClockSkew, func() ([]byte, error) {
+		return x.Pack(home, federation.Content{Time: time.Now().Add(time.Hour)})
 	})
-	x.addParcelAttack(Replay, "a parcel of a newer version", own, federation.RefusedVersion,
+	x.addInboxAttack(Attack{Kind: Replay, Name: "the same parcel twice", Reason: Replayed, parcel: fresh, isTwice: true})
+	malformed := func(name string, parcel func() ([]byte, error)) {
+		x.addInboxAttack(Attack{Kind: Replay, Name: name, Reason: Malformed, parcel: parcel})
+	}
+	malformed("a parcel sent back to its sender", constant(back))
+	malformed("a parcel of a newer version",
 		bent(fresh, func(r []byte) []byte { return FlipBit(r, FindParts(r).Header+HeaderVersion+1) }))
-	x.addParcelAttack(Replay, "a truncated parcel", own, federation.RefusedMalformed,
-		bent(sealed, func(r []byte) []byte { return r[:len(r)-1] }))
-	x.addParcelAttack(Replay, "a one-megabyte parcel", own, federation.RefusedMalformed,
+	malformed("a truncated parcel", bent(sealed, func(r []byte) []byte { return r[:len(r)-1] }))
+	malformed("a one-megabyte parcel",
 		bent(fresh, func(r []byte) []byte { return append(r, make([]byte, oversize-len(r))...) }))
 	return nil
 }
 
-// addForgeries adds parcels in another region's name. The member writes them to its own lane, and to the topic that
-// the other region writes to.
+// addForgeries adds parcels in another region's name. Every member may write to an inbox.
 func (x *FourthMember) addForgeries(ctx context.Context) error {
 	f := &x.facts
-	own := x.Lane(f.payerHome())
+	home := f.payerHome()
 	record, genuine, err := x.lastRecord(ctx, f.visitRegion(), f.payerHome())
 	if err != nil {
 		return err
@@ -110,17 +105,14 @@ func (x *FourthMember) addForgeries(ctx context.Context) error {
 		return err
 	}
 	named := func(from string) func() ([]byte, error) {
-		return func() ([]byte, error) { return x.NewParcelAs(federation.Region(from), own.To) }
+		return func() ([]byte, error) { return x.NewParcelAs(federation.Region(from), home) }
 	}
-	x.addParcelAttack(Forge, "an unknown sender", own, federation.RefusedSenderUnknown, named("999999"))
-	x.addParcelAttack(Forge, "another region's parcel on its own lane", own, federation.RefusedLane, constant(genuine))
-
 	noise := make([]byte, 700)
 	_, _ = rand.Read(noise)     // never fails
 	noise[4], noise[5] = 0, 1   // else the version would nearly always be unknown
 	noise[0], noise[1] = 255, 0 // an impossible length of the header
 	withTheirKey := func() ([]byte, error) {
-		r, err := x.NewParcelAs(f.visitRegion(), own.To)
+		r, err := x.NewParcelAs(f.visitRegion(), home)
 		if err != nil {
 			return nil, err
 		}
@@ -130,45 +122,20 @@ func (x *FourthMember) addForgeries(ctx context.Context) error {
 	}
 	none := make([]byte, federation.TagSize)
 	theirTag := record[:len(record)-len(genuine)]
-	for _, a := range []impersonation{
-		{"another region's name with its own key", federation.RefusedKeyUnknown, Forged, none, named(f.Pair.Visit)},
-		{"another region's name and key with its own signature", federation.RefusedSignature, Forged, none, withTheirKey},
-		{"another region's name, key and tag", federation.RefusedSignature, Forged, theirTag, withTheirKey},
-		{"a replay of another region's parcel", federation.RefusedReplayed, Replayed, theirTag, constant(genuine)},
-		{"another region's parcel for a different recipient", federation.RefusedRecipient, Forged, none, constant(stray)},
-		{"garbage in another region's place", federation.RefusedMalformed, Malformed, none, constant(noise)},
-	} {
-		x.addImpersonation(a)
+	forge := func(name, result string, tag []byte, parcel func() ([]byte, error)) {
+		x.addInboxAttack(Attack{Kind: Forge, Name: name, Reason: result, tag: tag, parcel: parcel})
 	}
+	forge("an unknown sender", Malformed, nil, named("999999"))
+	forge("another region's parcel with its own tag", Replayed, nil, constant(genuine))
+	forge("another region's name with its own key", Forged, none, named(f.Pair.Visit))
+	forge("another region's name and key with its own signature", Forged, none, withTheirKey)
+	forge("another region's name, key and tag", Forged, theirTag, withTheirKey)
+	forge("a replay of another region's parcel", Replayed, theirTag, constant(genuine))
+	forge("another region's parcel for a different recipient", Forged, none, constant(stray))
+	forge("garbage in another region's place", Malformed, none, constant(noise))
 	return nil
 }
 
 func constant(record []byte) func() ([]byte, error) {
 	return func() ([]byte, error) { return record, nil }
-}
-
-// impersonation is a record that pretends to come from the visit region.
-type impersonation struct {
-	name   string
-	why    federation.Refusal // the reason on a pair topic
-	result string             // the result in an inbox
-	tag    []byte             // precedes the parcel in an inbox
-	parcel func() ([]byte, error)
-}
-
-// addImpersonation adds an attack on the inbox of the payer's home region, which every member may write to. Without
-// inboxes, the attack uses the visit region's lane, which a broker with ACLs would not allow.
-func (x *FourthMember) addImpersonation(a impersonation) {
-	route := x.Route(x.facts.visitRegion(), x.facts.payerHome())
-	if !route.IsInbox() {
-		x.addParcelAttack(Forge, a.name, route, a.why, a.parcel)
-		return
-	}
-	x.addAttack(Attack{
-		Kind: Forge, Name: a.name, At: route.To, Peer: x.facts.visitRegion(), Reason: a.result, Counter: inboxRecords,
-		lane: route, records: func() ([][]byte, error) {
-			parcel, err := a.parcel()
-			return [][]byte{slices.Concat(a.tag, parcel)}, err
-		},
-	})
 }

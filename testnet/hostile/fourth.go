@@ -5,6 +5,7 @@ package hostile
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"time"
 
@@ -45,6 +46,11 @@ func (x *FourthMember) Close() error {
 // visit region may.
 func (x *FourthMember) Attacks(ctx context.Context, facts Facts) ([]Attack, error) {
 	x.facts, x.attacks = facts, nil
+	for _, r := range topology.Regions() {
+		if err := x.ReadSecret(ctx, federation.Region(r.Code)); err != nil {
+			return nil, err
+		}
+	}
 	if err := x.addInventedVisits(ctx); err != nil {
 		return nil, err
 	}
@@ -68,11 +74,19 @@ func (x *FourthMember) Send(ctx context.Context, place int) (int64, error) {
 	if place < 0 || place >= len(x.attacks) {
 		return 0, errAttack
 	}
-	records, err := x.attacks[place].records()
+	a := &x.attacks[place]
+	parcel, err := a.parcel()
 	if err != nil {
 		return 0, err
 	}
-	first, err := x.Bus.Put(ctx, x.attacks[place].lane, records...)
+	records := [][]byte{x.Wrap(a.At, parcel)}
+	if a.tag != nil {
+		records[0] = slices.Concat(a.tag, parcel)
+	}
+	if a.isTwice {
+		records = append(records, records[0])
+	}
+	first, err := x.Bus.Put(ctx, federation.Inbox(a.At), records...)
 	return first + int64(len(records)) - 1, err
 }
 
@@ -80,23 +94,17 @@ func (x *FourthMember) addAttack(a Attack) { x.attacks = append(x.attacks, a) }
 
 // addMessageAttack adds an attack by one message in the member's own name.
 func (x *FourthMember) addMessageAttack(a Attack, class federation.Class, body, who []byte) {
-	a.Peer, a.lane = x.Self, x.Lane(a.At)
+	a.Peer = x.Self
 	if a.Event == "" {
 		a.Event, a.Counter = messageEvent, messagesRefused
 	}
-	a.records = func() ([][]byte, error) {
+	a.parcel = func() ([]byte, error) {
 		if class == federation.Numbered {
-			return x.singleRecord(a.At, x.NewNumbered(a.At, body, who))
+			return x.NewParcel(a.At, x.NewNumbered(a.At, body, who))
 		}
-		return x.singleRecord(a.At, x.NewMessage(class, body, who))
+		return x.NewParcel(a.At, x.NewMessage(class, body, who))
 	}
 	x.addAttack(a)
-}
-
-// singleRecord makes a single record with these messages.
-func (x *FourthMember) singleRecord(to federation.Region, messages ...federation.Message) ([][]byte, error) {
-	record, err := x.NewParcel(to, messages...)
-	return [][]byte{record}, err
 }
 
 // addInventedVisits adds holds for visits that never were, of a real beneficiary with a correct grant id.
@@ -194,14 +202,13 @@ func (x *FourthMember) addQuestions() {
 	stale := Attack{
 		Kind: Ask, Name: "an outdated query", At: f.beneficiaryHome(), Peer: x.Self, Event: messageEvent,
 		Reason:  "query_stale",
-		Counter: messagesRefused, lane: x.Lane(f.beneficiaryHome()),
+		Counter: messagesRefused,
 	}
-	stale.records = func() ([][]byte, error) {
+	stale.parcel = func() ([]byte, error) {
 		m := x.NewMessage(federation.Query, lookUp(FieldValues{5: client.CredentialECredential}), who)
-		record, err := x.Pack(f.beneficiaryHome(), federation.Content{
+		return x.Pack(f.beneficiaryHome(), federation.Content{
 			Time: time.Now().Add(-time.Minute), Messages: []federation.Message{m},
 		})
-		return [][]byte{record}, err
 	}
 	x.addAttack(stale)
 }
@@ -210,10 +217,10 @@ func (x *FourthMember) addQuestions() {
 // more.
 func (x *FourthMember) addLinkBreaks() {
 	f := &x.facts
-	broken := func(name string, at federation.Region, why string, records func() ([][]byte, error)) {
+	broken := func(name string, at federation.Region, why string, parcel func() ([]byte, error)) {
 		x.addAttack(Attack{
 			Kind: Break, Name: name, At: at, Peer: x.Self, Event: linkEvent, Reason: why, Counter: linkStopped,
-			Stage: StageLinkBreaks, lane: x.Lane(at), records: records,
+			Stage: StageLinkBreaks, parcel: parcel,
 		})
 	}
 	body := func() []byte {
@@ -222,18 +229,17 @@ func (x *FourthMember) addLinkBreaks() {
 			4: int64(HoldFen),
 		}))
 	}
-	broken("the last number again with different content", f.visitRegion(), "forked", func() ([][]byte, error) {
+	broken("the last number again with different content", f.visitRegion(), "forked", func() ([]byte, error) {
 		said := x.SentLinks[f.visitRegion()]
 		said.Last-- // the chain's digest differs in any case
 		x.SentLinks[f.visitRegion()] = said
-		return x.singleRecord(f.visitRegion(), x.NewNumbered(f.visitRegion(), body(), nil))
+		return x.NewParcel(f.visitRegion(), x.NewNumbered(f.visitRegion(), body(), nil))
 	})
-	broken("an epoch that was never agreed", f.beneficiaryHome(), "new_epoch", func() ([][]byte, error) {
-		record, err := x.Pack(f.beneficiaryHome(), federation.Content{Epoch: 77})
-		return [][]byte{record}, err
+	broken("an epoch that was never agreed", f.beneficiaryHome(), "new_epoch", func() ([]byte, error) {
+		return x.Pack(f.beneficiaryHome(), federation.Content{Epoch: 77})
 	})
 	for _, at := range []federation.Region{f.payerHome(), f.beneficiaryHome(), f.visitRegion()} {
-		x.addParcelAttack(Break, "a parcel after its keys are revoked", x.Lane(at), federation.RefusedKeyRevoked,
+		x.addParcelAttack(Break, "a parcel after its keys are revoked", at, federation.RefusedKeyRevoked,
 			func() ([]byte, error) { return x.NewParcel(at) })
 		x.attacks[len(x.attacks)-1].Stage = StageExpelled
 	}

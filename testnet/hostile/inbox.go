@@ -1,6 +1,6 @@
 package hostile
 
-// This file finds the topic between two regions, and reads and writes the tagged records of inboxes.
+// This file reads and writes the tagged records of inboxes.
 
 import (
 	"context"
@@ -17,21 +17,9 @@ const (
 	Replayed  = "replayed"
 )
 
-// Route returns where one region writes its records for another. That is the receiver's inbox if both have one, and
-// otherwise the lane of the pair.
-func (m *Member) Route(from, to federation.Region) federation.Lane {
-	if m.Directory.ByInbox(from, to) {
-		return federation.Inbox(to)
-	}
-	return federation.Lane{From: from, To: to}
-}
-
-// ParcelFrom returns the parcel in a record of a topic. It returns false if the topic is an inbox and the record does
-// not name that sender. The result shares memory with record.
-func ParcelFrom(route federation.Lane, from federation.Region, record []byte) ([]byte, bool) {
-	if !route.IsInbox() {
-		return record, true
-	}
+// ParcelFrom returns the parcel in a record of an inbox, and whether it names that sender. The result shares memory
+// with record.
+func ParcelFrom(from federation.Region, record []byte) ([]byte, bool) {
 	r, err := federation.ReadInboxRecord(record)
 	return r.Parcel, err == nil && r.Header.From == from
 }
@@ -39,10 +27,9 @@ func ParcelFrom(route federation.Lane, from federation.Region, record []byte) ([
 // OpenRecords verifies and decrypts one sender's parcels among the records that the member has received. It skips
 // parcels whose key has since been revoked or replaced, and returns an error for any other invalid parcel.
 func (m *Member) OpenRecords(from federation.Region, records []federation.Record) ([]*federation.Opened, error) {
-	route := m.Route(from, m.Self)
 	var out []*federation.Opened
 	for _, r := range records {
-		parcel, ok := ParcelFrom(route, from, r.Value)
+		parcel, ok := ParcelFrom(from, r.Value)
 		if !ok {
 			continue
 		}
@@ -51,7 +38,7 @@ func (m *Member) OpenRecords(from federation.Region, records []federation.Record
 			continue
 		}
 		if err != nil {
-			return out, fmt.Errorf("hostile: record %d of %s: %w", r.Offset, route.Topic(), err)
+			return out, fmt.Errorf("hostile: record %d of %s: %w", r.Offset, federation.Inbox(m.Self).Topic(), err)
 		}
 		out = append(out, o)
 	}
@@ -67,11 +54,8 @@ func (x *Insider) ReadSecret(ctx context.Context, of federation.Region) error {
 	return x.awaitMessage(ctx, of, "a greeting", func(MessageWithProof) bool { return x.Secrets[of] != nil })
 }
 
-// Wrap returns the record for a parcel to a region. For an inbox, it adds the tag.
+// Wrap returns the record for a parcel to a region, with the insider's own tag.
 func (x *Insider) Wrap(to federation.Region, parcel []byte) []byte {
-	if !x.Lane(to).IsInbox() {
-		return parcel
-	}
 	return federation.TagRecord(x.MAC, x.Secrets[to], parcel)
 }
 

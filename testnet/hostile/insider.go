@@ -52,9 +52,6 @@ type MessageWithProof struct {
 	Proof   []byte
 }
 
-// Lane is where the insider writes its records for a region.
-func (x *Insider) Lane(to federation.Region) federation.Lane { return x.Route(x.Self, to) }
-
 // isOldKey reports whether a parcel was refused because its sender's key has been revoked or replaced since.
 func isOldKey(err error) bool {
 	r, ok := errors.AsType[*federation.RefusedError](err)
@@ -65,7 +62,7 @@ func isOldKey(err error) bool {
 func (x *Insider) ReadMessages(ctx context.Context, from federation.Region) ([]MessageWithProof, error) {
 	var out []MessageWithProof
 	for {
-		records, next, err := x.Bus.Fetch(ctx, x.Route(from, x.Self), x.next[from])
+		records, next, err := x.Bus.Fetch(ctx, federation.Inbox(x.Self), x.next[from])
 		if err != nil {
 			return out, err
 		}
@@ -167,7 +164,7 @@ func (x *Insider) Pack(to federation.Region, c federation.Content) ([]byte, erro
 func (x *Insider) Send(ctx context.Context, to federation.Region, messages ...federation.Message) error {
 	record, err := x.NewParcel(to, messages...)
 	if err == nil {
-		_, err = x.Bus.Put(ctx, x.Lane(to), x.Wrap(to, record))
+		_, err = x.Bus.Put(ctx, federation.Inbox(to), x.Wrap(to, record))
 	}
 	return err
 }

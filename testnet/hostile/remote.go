@@ -178,21 +178,25 @@ func (p *Process) EndFlood(context.Context) (FloodResult, error) {
 	return a.Flooded, err
 }
 
-// AwaitDrained waits until every region has read all records of a flood; before is how many it had read when the flood
-// began.
-func (w *Watch) AwaitDrained(
-	ctx context.Context, from federation.Region, before map[federation.Region]float64, f FloodResult,
-) error {
-	for at, n := range f.Records {
-		for {
-			read, err := w.CountRecordsRead(ctx, at, from)
-			if err == nil && read >= before[at]+float64(n) {
-				break
+// drainQuiet is longer than a region makes a record of a flood wait before it opens the next.
+const drainQuiet = 2 * time.Second
+
+// AwaitDrained waits until no region opens records of a flood any more. A region drops those that have waited too long.
+func (w *Watch) AwaitDrained(ctx context.Context, from federation.Region, f FloodResult) error {
+	for last := -1.0; ; {
+		sum := 0.0
+		for at := range f.Records {
+			read, err := w.countRecordsRead(ctx, at, from)
+			if err != nil {
+				return err
 			}
-			if !poll.Pause(ctx, foundPause) {
-				return fmt.Errorf("hostile: %s has read %.0f of %d records of a flood: %w", at, read-before[at], n, ctx.Err())
-			}
+			sum += read
+		}
+		if sum == last {
+			return nil
+		}
+		if last = sum; !poll.Pause(ctx, drainQuiet) {
+			return fmt.Errorf("hostile: the regions are still reading a flood: %w", ctx.Err())
 		}
 	}
-	return nil
 }

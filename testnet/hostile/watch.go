@@ -156,8 +156,8 @@ func (a *Attack) counterName() string {
 	return fmt.Sprintf(`%s{peer="%s",reason="%s"}`, a.Counter, a.Peer, a.Reason)
 }
 
-// CountRecordsRead is how many records of a member a region has read.
-func (w *Watch) CountRecordsRead(ctx context.Context, at, from federation.Region) (float64, error) {
+// countRecordsRead is how many records of a member a region has read.
+func (w *Watch) countRecordsRead(ctx context.Context, at, from federation.Region) (float64, error) {
 	counters, err := w.ReadCounters(ctx, at)
 	return counters[fmt.Sprintf(`gongji_parcels_total{direction="in",peer="%s"}`, from)] + CountRejected(counters, from),
 		err

@@ -55,7 +55,7 @@ func TestProceduresOfAnAgedRegion(t *testing.T) {
 	f.grant(bj, "child", bj.child)
 	billWithID := func(id string) string {
 		bill := f.bill(bj, bj.child, "30.00", "auto")
-		return fill(t, bill, fmt.Sprintf(`"id":"request-%d"`, f.requests), fmt.Sprintf(`"id":%q`, id))
+		return fill(t, bill, fmt.Sprintf(`"id":"request-%d"`, f.requests.Load()), fmt.Sprintf(`"id":%q`, id))
 	}
 	paid := f.pay(bj, billWithID("   77    "), "captured")
 

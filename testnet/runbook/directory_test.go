@@ -2,7 +2,7 @@
 
 package runbook_test
 
-// This file runs the procedures that change pairs, protocols and members.
+// This file runs the procedures that change pairs and members.
 
 import (
 	"regexp"
@@ -12,7 +12,7 @@ import (
 
 const directoryPage = "operations/directory.md"
 
-// TestMemberProcedures (R-25, R-35, R-37) runs the procedures for routes, clearing, root keys, external CAs and
+// TestMemberProcedures (R-25, R-37) runs the procedures for clearing, root keys, external CAs and
 // apps, with Beijing's accounts in an HTTP core system.
 func TestMemberProcedures(t *testing.T) {
 	f := newFederation(t)
@@ -20,13 +20,11 @@ func TestMemberProcedures(t *testing.T) {
 	f.connectHTTP()
 	f.setUp()
 	f.runProcedures([]procedure{
-		{"pair topics", (*federation).goBackToPairTopics},
-		{"inboxes", (*federation).changeOverToInboxes},
 		{"clearing", func(f *federation) { f.nameAgent(); f.matchUnderDualControl() }},
 		{"root keys", (*federation).repairThreshold},
 		{"national convention", (*federation).acceptNationalApp},
 		{"front", (*federation).changeOverToFront},
-		{"external CA", (*federation).addRegionByFiles},
+		{"external CA", func(f *federation) { f.addRegionByFiles("gateway", "") }},
 		{"renewal of the directory", (*federation).renewDirectory},
 		{"root holder", (*federation).replaceRootHolder},
 	})
@@ -38,30 +36,6 @@ func (f *federation) inRegions(script string) {
 	for _, r := range f.regions {
 		f.retry(r.nodes[0].folder, script)
 	}
-}
-
-func (f *federation) goBackToPairTopics() {
-	blocks := f.page("earlier-releases.md", "Go back to pair topics").blocks(2)
-	f.inRegions(blocks[0])
-	f.run("", blocks[1])
-	f.awaitVersion()
-	f.awaitOutput(operator, "gateway links list", "310000.*pair_topics")
-}
-
-// changeOverToInboxes needs goBackToPairTopics. It does not wait a day before step 4, which the command only warns of.
-func (f *federation) changeOverToInboxes() {
-	steps := f.page("earlier-releases.md", "Change over to inboxes").blocks(5)
-	f.inRegions(steps[0])
-	f.run("", fill(f.t, steps[1], "110000 310000", "310000"), "protocol changes from 1 to 5")
-	f.awaitVersion()
-	for _, r := range f.regions {
-		routes := strings.TrimSpace(steps[2]) + " | grep -w inbox"
-		f.retry(r.nodes[0].folder, f.as(operator, r.nodes[0], routes))
-	}
-	f.run("", steps[3], `no longer need an entry \(1\)`)
-	f.awaitVersion()
-	f.run(f.beijing.nodes[0].folder, steps[4], "--delete")
-	f.inRegions("gateway kafka check")
 }
 
 // repairThreshold creates another authority as the page does. It then gives a node the threshold that it lacks.
@@ -79,13 +53,16 @@ func (f *federation) repairThreshold() {
 }
 
 // addRegionByFiles lists Fuzhou in the directory without the commands of gateway office. Fuzhou starts no node.
-func (f *federation) addRegionByFiles() {
+// The program makes the offer and adds it with the given flags.
+func (f *federation) addRegionByFiles(program, flags string) {
 	page := f.page("directory.md", "Use an external CA")
 	f.run("", "gateway keys init --keys keys --kek-file kek; cp office/directory.json live.json; cp office/roots.yaml .")
 	f.run("", `gateway cert csr --keys keys --kek-file kek --region 350100 --organization 福州市医疗保障局 --out region.csr
 		gateway cert issue --ca office/authority.pem --keys authority --kek-file authority.kek --region 350100 --out . \
 			region.csr`)
 	prepare, _, _ := strings.Cut(page.blocks(1)[0], "gateway directory sign")
+	prepare = fill(f.t, prepare, "gateway directory offer", program+" directory offer",
+		"gateway directory add-region", program+" directory add-region "+flags)
 	f.run("", page.command("root.kek)")+"\n"+prepare)
 	sign := page.command("directory sign")
 	f.run("", fill(f.t, sign, "root --kek-file root", "wang --kek-file wang")+"\n"+
@@ -139,36 +116,4 @@ func (f *federation) closeAndReopenPair() {
 	f.awaitVersion()
 	f.run("", blocks[1], `no longer need an entry \(1\)`, `pair entries: 0`)
 	f.awaitVersion()
-}
-
-// leaveAndRejoinInboxes (R-35) moves Fuzhou to pair topics, pays through them, and changes back to inboxes.
-func (f *federation) leaveAndRejoinInboxes() {
-	f.t.Helper()
-	back := f.page("earlier-releases.md", "Go back to pair topics").blocks(2)
-	for _, r := range f.regions {
-		f.run("", fill(f.t, back[0], "310000", f.fuzhou.code, "gateway.yaml", r.nodes[0].folder+"/gateway.yaml"))
-	}
-	f.run("", fill(f.t, back[1], "310000", f.fuzhou.code), `pair entries: 2`)
-	f.awaitVersion()
-	f.verify("returning to pair topics")
-	steps := f.page("earlier-releases.md", "Change over to inboxes").blocks(5)
-	f.run("", fill(f.t, steps[1], "110000 310000", f.fuzhou.code), `protocol changes from 1 to 5`)
-	f.awaitVersion()
-	f.run("", steps[3], `no longer need an entry \(2\)`)
-	f.awaitVersion()
-}
-
-// isolatePair (R-35) restarts the nodes of Beijing and Shanghai with pair topics between them.
-func (f *federation) isolatePair() {
-	page := f.page("../kafka.md", "Keep pair topics for isolation")
-	for r, peer := range map[*region]*region{f.beijing: f.shanghai, f.shanghai: f.beijing} {
-		f.addSettings(fill(f.t, page.blocks(1)[0], "310000", peer.code), r.nodes...)
-		f.run(r.nodes[0].folder, page.command("kafka needs")+" --config gateway.yaml $make")
-		for _, n := range r.nodes {
-			f.stopNodes(n)
-			f.startNodes(n)
-			f.awaitReady(r)
-		}
-	}
-	f.awaitOutput(operator, page.command("links list"), "310000.*pair_topics")
 }

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -43,7 +44,8 @@ type federation struct {
 	database                  topology.SessionCore // how to read Beijing's core system
 	kafka                     *realkafka.Broker
 	journal                   *check.Journal
-	requests                  int           // numbers the platforms' requests
+	requests                  atomic.Int64  // numbers the platforms' requests
+	bodies                    atomic.Int64  // numbers their files
 	ahead                     time.Duration // of the nodes' clocks
 	server                    string        // the command with which startNodes runs a node
 	isLax                     bool          // Beijing has a wide key and a plain safe, as the release allowed

@@ -46,7 +46,7 @@ func (f *federation) fillCountry() []fed.Lane {
 		inbox := fed.Inbox(fed.Region(fmt.Sprint(900000 + len(inboxes))))
 		inboxes = append(inboxes, inbox)
 		creating.Go(func() error {
-			return admin.Make(f.t.Context(), kafkabus.NeedsOf(inbox.To, []fed.Lane{inbox}, "User:gongji-"+string(inbox.To), 1))
+			return admin.Make(f.t.Context(), kafkabus.NeedsOf(inbox.To, "User:gongji-"+string(inbox.To), 1))
 		})
 	}
 	must(f.t, creating.Wait())

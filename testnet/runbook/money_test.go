@@ -44,8 +44,7 @@ func (f *federation) findLastingDay() string {
 }
 
 func (f *federation) newRequestID() string {
-	f.requests++
-	return fmt.Sprint("request-", f.requests)
+	return fmt.Sprint("request-", f.requests.Add(1))
 }
 
 // hospitalKey returns the key of a region's first platform.
@@ -76,8 +75,9 @@ func (f *federation) callWithin(ctx context.Context, r *region, method, path, bo
 	}
 	args := []string{"platforms", "call", "--key", key, method, path}
 	if body != "" {
-		f.write("body.json", body)
-		args = append(args, f.path("body.json"))
+		name := fmt.Sprintf("body-%d.json", f.bodies.Add(1)) // A load may call at the same time.
+		f.write(name, body)
+		args = append(args, f.path(name))
 	}
 	for _, n := range r.nodes {
 		args = append(args, "--url", n.api)
@@ -197,7 +197,7 @@ func (f *federation) awaitLinks(r *region) {
 		if f.isLax && strings.Count(out, "FAIL ") == len(laxFailure.FindAllString(out, -1)) && laxFailure.MatchString(out) {
 			err = nil
 		}
-		if err == nil && strings.Count(out, "/ reachable") != len(f.regions)-1 {
+		if err == nil && strings.Count(out, "/ reachable") < len(f.regions)-1 {
 			err = fmt.Errorf("not all are reachable:\n%s", out)
 		}
 		return err

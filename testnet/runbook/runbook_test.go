@@ -38,7 +38,6 @@ func TestRunbooks(t *testing.T) {
 	f.publishAliases()
 	f.importInstitutions()
 	f.closeAndReopenPair()
-	f.leaveAndRejoinInboxes()
 	f.stopFlood()
 	f.verify("adding a region, aliases, institutions and a flood")
 

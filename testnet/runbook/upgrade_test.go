@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// TestUpgradeProcedures (R-24, R-37, R-48) upgrades the regions of the newest release one node at a time, and kills a
+// TestUpgradeProcedures (R-24, R-35, R-37, R-48) upgrades the regions of the newest release one node at a time, and kills a
 // leader during its first encrypted snapshot. It also follows the steps for a node that holds an upgrade back and for a
 // lost member.
 func TestUpgradeProcedures(t *testing.T) { //nolint:tparallel // newFederation makes the subtests parallel
@@ -31,14 +31,14 @@ func upgradeFromRelease(t *testing.T) {
 		testnetEnv, programs.Release(t), clockEnv, f.dir)
 	f.startTrialBroker()
 	f.setUp()
-	f.server = "gateway"
 	f.runProcedures([]procedure{
 		{"insured year", (*federation).addInsuredYears},
+		{"inboxes", (*federation).changeOverToInboxes},
 		{"rolling upgrade", (*federation).upgradeNodes},
 		{"safe defaults", (*federation).chooseSafeDefaults},
-		{"pair topics and webhook", func(f *federation) {
+		{"webhook", func(f *federation) {
 			f.configure(`\z`, "notices: {allow_local: true}\n", f.beijing.nodes...)
-			f.isolatePair()
+			f.restartInTurn(f.beijing)
 			f.skipRejectedNotice()
 		}},
 	})
@@ -74,13 +74,16 @@ func (f *federation) addInsuredYears() {
 	}
 }
 
-// upgradeNodes pays between the regions after each node. Beijing's last node makes the encryption begin.
+// upgradeNodes pays between the regions after each node. Beijing's last node makes the encryption begin. Shanghai
+// still sets kafka.pair_topics while Beijing upgrades.
 func (f *federation) upgradeNodes() {
 	f.page("upgrade.md", "Upgrade and roll back").blocks(0)
+	f.server = "gateway"
 	f.backUpWithRelease()
 	for _, r := range f.regions {
 		for _, n := range r.nodes {
 			f.stopNodes(n)
+			f.removePairTopics(n)
 			if n == f.beijing.nodes[2] {
 				f.interruptEncryption(n)
 			} else {
@@ -88,6 +91,7 @@ func (f *federation) upgradeNodes() {
 			}
 			f.awaitReady(r)
 			f.awaitLinks(r)
+			f.awaitSameRoute()
 			f.pay(f.shanghai, f.bill(f.shanghai, f.beijing.child, "1.00", "auto"), "captured")
 		}
 		f.awaitEffects(r)

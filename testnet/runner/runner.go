@@ -209,7 +209,7 @@ func (f *Federation) adoptPlan(ctx context.Context, made topology.Plan) error {
 	if err == nil && made.Device {
 		err = f.modules.Resume(ctx, made)
 	}
-	return errors.Join(err, f.renewExpired())
+	return errors.Join(err, f.renewExpired(), f.giveInboxes())
 }
 
 func (f *Federation) makeNew(ctx context.Context) error {

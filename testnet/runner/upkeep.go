@@ -97,6 +97,19 @@ func (f *Federation) renewExpired() error {
 	return f.printRenewal()
 }
 
+// giveInboxes takes the federation authority's upgrade step for a folder of an earlier release.
+func (f *Federation) giveInboxes() error {
+	layout := topology.Layout{Dir: f.o.Dir}
+	d, err := topology.NewestDirectory(layout, f.plan)
+	if err != nil {
+		return err
+	}
+	if changed, err := topology.GiveInboxes(layout, d, f.Now()); err != nil || !changed {
+		return err
+	}
+	return f.printProgress("Published a directory that gives every region an inbox.")
+}
+
 func (f *Federation) printRenewal() error {
 	return f.printProgress("Renewed the directory and the certificates on %s.", f.Clock().Today())
 }

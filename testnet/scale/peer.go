@@ -19,9 +19,8 @@ import (
 
 // The timing of a light peer equals the gateway's defaults.
 const (
-	heartbeatEvery = time.Second
-	resendAfter    = time.Second
-	laneSecretFor  = 10 * time.Second
+	resendAfter   = time.Second
+	laneSecretFor = 10 * time.Second
 )
 
 const region = federation.Region(topology.WideRegion)
@@ -82,9 +81,6 @@ func (p *peer) pack(messages []federation.Message) ([]byte, error) {
 	}
 	_, _ = rand.Read(c.ParcelID[:])
 	parcel, err := federation.Pack(p.Directory, p, p.Self, c)
-	if p.wide.PairTopics {
-		return parcel, err
-	}
 	return federation.TagRecord(p.suite.MAC, p.theirs, parcel), err
 }
 
@@ -101,16 +97,13 @@ func (p *peer) announceGrant(to topology.Person) {
 	})), hostile.ClearPerson(to))
 }
 
-// nextDue returns the resend or heartbeat that is due, or nil.
+// nextDue returns the resend that is due, or nil.
 func (p *peer) nextDue(now time.Time) ([]byte, error) {
-	switch {
-	case len(p.outbox) > 0 && now.Sub(p.movedAt) >= resendAfter && (p.theirs != nil || p.wide.PairTopics):
-		p.movedAt = now
-		return p.pack(p.outbox[:federation.Fits(p.outbox)])
-	case p.wide.PairTopics && now.Sub(p.sentAt) >= heartbeatEvery:
-		return p.pack(nil)
+	if len(p.outbox) == 0 || now.Sub(p.movedAt) < resendAfter || p.theirs == nil {
+		return nil, nil
 	}
-	return nil, nil
+	p.movedAt = now
+	return p.pack(p.outbox[:federation.Fits(p.outbox)])
 }
 
 // errTag means that the region sent messages without the tag that the peer had given it.
@@ -118,16 +111,12 @@ var errTag = errors.New("the record has a wrong tag")
 
 // open verifies the tag and the signature of a record, and decrypts it. Only a greeting may lack the tag.
 func (p *peer) open(record []byte) (*federation.Opened, error) {
-	tagged := true
-	if !p.wide.PairTopics {
-		r, err := federation.ReadInboxRecord(record)
-		if err != nil {
-			return nil, err
-		}
-		record, tagged = r.Parcel, r.HasTag(p.suite.MAC, p.own[:])
+	r, err := federation.ReadInboxRecord(record)
+	if err != nil {
+		return nil, err
 	}
-	o, err := federation.Unpack(p.Directory, p, federation.Lane{From: region, To: p.Self}, time.Now(), record)
-	if err == nil && !tagged && !slices.ContainsFunc(o.Messages, isGreeting) {
+	o, err := federation.Unpack(p.Directory, p, federation.Lane{From: region, To: p.Self}, time.Now(), r.Parcel)
+	if err == nil && !r.HasTag(p.suite.MAC, p.own[:]) && !slices.ContainsFunc(o.Messages, isGreeting) {
 		return nil, errTag
 	}
 	return o, err

@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	tickEvery  = 20 * time.Millisecond // how often resends, heartbeats and forged records are written
+	tickEvery  = 20 * time.Millisecond // how often resends and forged records are written
 	recordsMax = 4 * forgedRate        // that wait for the broker; then the writers wait too
 )
 
@@ -37,15 +37,11 @@ type crowd struct {
 
 // listTopics returns the topics that the peers read, in their order, and those that the region reads.
 func listTopics(w topology.Wide) ([]string, []string) {
-	var theirs, own []string
+	var theirs []string
 	for i := range w.Peers {
-		code := federation.Region(w.PeerCode(i))
-		theirs = append(theirs, w.Route(region, code).Topic())
-		if w.PairTopics || i == 0 {
-			own = append(own, w.Route(code, region).Topic())
-		}
+		theirs = append(theirs, federation.Inbox(federation.Region(w.PeerCode(i))).Topic())
 	}
-	return theirs, append(own, federation.DirectoryTopic)
+	return theirs, []string{federation.Inbox(region).Topic(), federation.DirectoryTopic}
 }
 
 // openCrowd opens the peers' keys, and puts a grant for each family into their outboxes. The caller closes it.
@@ -131,7 +127,7 @@ func (c *crowd) step(ctx context.Context, records []*kgo.Record) error {
 func (c *crowd) publish(ctx context.Context, p *peer, record []byte) {
 	if record != nil {
 		c.records.Add(1)
-		c.kafka.Produce(ctx, &kgo.Record{Topic: p.wide.Route(p.Self, region).Topic(), Value: record}, nil)
+		c.kafka.Produce(ctx, &kgo.Record{Topic: federation.Inbox(region).Topic(), Value: record}, nil)
 	}
 }
 

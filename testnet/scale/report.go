@@ -11,7 +11,6 @@ import (
 // Report is the result of a run. CPU time and memory are those of the leader's process.
 type Report struct {
 	Peers         int       `json:"peers"`
-	PairTopics    bool      `json:"pair_topics"`
 	IdleCPU       float64   `json:"idle_cpu_percent"`        // of one core
 	IdleRecords   float64   `json:"idle_records_per_second"` // in and out
 	Idle          Footprint `json:"idle"`
@@ -19,7 +18,7 @@ type Report struct {
 	PaymentCPU    float64   `json:"cpu_ms_per_payment"`
 	PaymentCPUFew float64   `json:"cpu_ms_per_payment_with_8_peers"`
 	Restart       Outcome   `json:"restart"`
-	Forgery       Outcome   `json:"forgery"`                   // zero with pair topics
+	Forgery       Outcome   `json:"forgery"`
 	ForgedRecords float64   `json:"forged_records_per_second"` // that the leader counted and did not accept
 	Topics        int       `json:"topics"`                    // if all pairs are open
 	Captured      int       `json:"captured"`                  // in all phases
@@ -41,11 +40,7 @@ type Outcome struct {
 
 // Print writes the table in Markdown.
 func (r *Report) Print(w io.Writer) error {
-	route := "inboxes"
-	if r.PairTopics {
-		route = "pair topics"
-	}
-	lines := []string{fmt.Sprintf("| At %d peers, with %s | Result |", r.Peers, route), "| --- | ---: |"}
+	lines := []string{fmt.Sprintf("| At %d peers | Result |", r.Peers), "| --- | ---: |"}
 	row := func(name string, decimals int, value float64) {
 		lines = append(lines, fmt.Sprintf("| %s | %.*f |", name, decimals, value))
 	}
@@ -59,11 +54,7 @@ func (r *Report) Print(w io.Writer) error {
 		r.PaymentCPU/r.PaymentCPUFew)
 	row(fmt.Sprintf("Payments declined after a leader restart, at %d a second", restartRate), 0,
 		float64(r.Restart.Failed))
-	if name := fmt.Sprintf("Payments lost to %d forged records a second", forgedRate); r.PairTopics {
-		lines = append(lines, "| "+name+" | not measured |")
-	} else {
-		row(name, 0, float64(r.Forgery.Failed))
-	}
+	row(fmt.Sprintf("Payments lost to %d forged records a second", forgedRate), 0, float64(r.Forgery.Failed))
 	row(fmt.Sprintf("Topics for %d regions", r.Peers+1), 0, float64(r.Topics))
 	lines = append(lines, "",
 		fmt.Sprintf("A payment took %.2f ms of the leader's CPU time, and %.2f ms with %d peers.",

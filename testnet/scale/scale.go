@@ -36,13 +36,12 @@ const (
 
 // Options says what is measured.
 type Options struct {
-	Self       string // this program, which runs the nodes
-	BasePort   int
-	Peers      int // 1 to topology.WidePeersMax
-	PairTopics bool
-	Phase      time.Duration // of each load
-	Profiles   string        // folder for profiles of the idle leader; empty: none are taken
-	Progress   io.Writer     // must be safe for concurrent use
+	Self     string // this program, which runs the nodes
+	BasePort int
+	Peers    int           // 1 to topology.WidePeersMax
+	Phase    time.Duration // of each load
+	Profiles string        // folder for profiles of the idle leader; empty: none are taken
+	Progress io.Writer     // must be safe for concurrent use
 }
 
 func (o *Options) printf(format string, args ...any) {
@@ -58,12 +57,12 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	newTrial := func(name string, peers, port int) *trial {
 		return &trial{
 			o: &o, dir: filepath.Join(dir, name), plan: topology.Plan{BasePort: port, LoadAccounts: 3},
-			wide: topology.Wide{Peers: peers, Families: max(o.Peers, fewPeers), PairTopics: o.PairTopics},
+			wide: topology.Wide{Peers: peers, Families: max(o.Peers, fewPeers)},
 		}
 	}
 	b := benchmark{
 		o: &o, many: newTrial("many", o.Peers, o.BasePort), few: newTrial("few", fewPeers, o.BasePort+portShift),
-		report: Report{Peers: o.Peers, PairTopics: o.PairTopics},
+		report: Report{Peers: o.Peers},
 	}
 	running, stop := context.WithCancel(ctx)
 	defer stop()
@@ -193,11 +192,8 @@ func (b *benchmark) restartLeader(ctx context.Context) error {
 	return t.awaitReady(ctx)
 }
 
-// forgeRecords pays through the peers in whose names records are forged. With pair topics, ACLs prevent such records.
+// forgeRecords pays through the peers in whose names records are forged.
 func (b *benchmark) forgeRecords(ctx context.Context) error {
-	if b.o.PairTopics {
-		return nil
-	}
 	t, named := b.many, min(fewPeers, b.o.Peers)
 	before, err := t.readMetrics(ctx)
 	if err != nil {
@@ -223,12 +219,9 @@ func (b *benchmark) forgeRecords(ctx context.Context) error {
 	return err
 }
 
-// countTopics counts the broker's topics. The pair topics between two light peers do not exist, and are added.
+// countTopics counts the broker's topics.
 func (b *benchmark) countTopics(ctx context.Context) error {
 	n, err := b.many.crowd.countTopics(ctx)
-	if b.o.PairTopics {
-		n += b.o.Peers * (b.o.Peers - 1)
-	}
 	b.report.Topics = n
 	return err
 }

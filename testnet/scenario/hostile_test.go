@@ -7,9 +7,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"fmt"
 	"io"
-	"maps"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -71,16 +69,9 @@ func jsonText(t *testing.T, v any) string {
 	return string(raw)
 }
 
-// forgery is a record that must be refused, and the reason.
-type forgery struct {
-	name   string
-	record []byte
-	why    federation.Refusal
-}
-
-// forgeries changes a parcel that was accepted before, and takes one of the opposite lane and one of the sender to
-// another region. A parcel with the id of an accepted one is refused as a repeat, since that is checked first.
-func forgeries(genuine, reflected, stray []byte) []forgery {
+// forgeries changes the parcel of a record that was accepted before. The records keep its tag.
+func forgeries(record []byte) [][]byte {
+	tag, genuine := record[:federation.TagSize], record[federation.TagSize:]
 	p, flip, with := hostile.FindParts(genuine), hostile.FlipBit, hostile.ReplaceBytes
 	garbage := make([]byte, 700)
 	_, _ = rand.Read(garbage)           // never fails
@@ -88,97 +79,61 @@ func forgeries(genuine, reflected, stray []byte) []forgery {
 	oversize := make([]byte, 1_000_000) // the broker accepts this size, a region does not
 	copy(oversize, genuine)
 	other := flip(genuine, p.Header+hostile.HeaderParcel)
-	return []forgery{
-		{"a bit of the sealed content", flip(genuine, p.End-1), federation.RefusedReplayed},
-		{"a bit of the wrapped key", flip(genuine, p.Sealed-5), federation.RefusedReplayed},
-		{"a bit of the signature", flip(genuine, p.Wrapped-3), federation.RefusedReplayed},
-		{"a bit of the parcel's id", other, federation.RefusedSignature},
-		{"a bit of the Merkle root", flip(genuine, p.Signature-6), federation.RefusedReplayed},
-		{"another signing key", flip(genuine, p.Header+hostile.HeaderKey), federation.RefusedReplayed},
-		{"another id and signing key", flip(other, p.Header+hostile.HeaderKey), federation.RefusedKeyUnknown},
-		{"another receiver", with(genuine, p.Header+hostile.HeaderTo, "999999"), federation.RefusedReplayed},
-		{"a sender that nobody knows", with(genuine, p.Header+hostile.HeaderFrom, "999999"), federation.RefusedSenderUnknown},
-		{"a later version", flip(genuine, p.Header+hostile.HeaderVersion+1), federation.RefusedVersion},
-		{"cut short", genuine[:p.End-1], federation.RefusedMalformed},
-		{"with something behind", append(bytes.Clone(genuine), 0), federation.RefusedMalformed},
-		{"garbage", garbage, federation.RefusedMalformed},
-		{"nothing", nil, federation.RefusedMalformed},
-		{"oversize", oversize, federation.RefusedMalformed},
-		{"reflected", reflected, federation.RefusedReflected},
-		{"of another lane", stray, federation.RefusedRecipient},
+	var records [][]byte
+	for _, parcel := range [][]byte{
+		flip(genuine, p.End-1),       // the sealed content
+		flip(genuine, p.Sealed-5),    // the wrapped key
+		flip(genuine, p.Wrapped-3),   // the signature
+		flip(genuine, p.Signature-6), // the Merkle root
+		other, flip(other, p.Header+hostile.HeaderKey), flip(genuine, p.Header+hostile.HeaderKey),
+		with(genuine, p.Header+hostile.HeaderTo, "999999"), with(genuine, p.Header+hostile.HeaderFrom, "999999"),
+		flip(genuine, p.Header+hostile.HeaderVersion+1),
+		genuine[:p.End-1], append(bytes.Clone(genuine), 0), garbage, nil, oversize,
+	} {
+		records = append(records, slices.Concat(tag, parcel))
 	}
+	return records
 }
 
-// withMessages returns the first record of a lane whose parcel has messages.
-func withMessages(t *testing.T, to *hostile.Member, lane federation.Lane, records []federation.Record) []byte {
+// listRecords returns the records that one region has written to another's inbox.
+func (p laneClient) listRecords(t *testing.T, from, to string) [][]byte {
 	t.Helper()
-	for _, r := range records {
-		o, err := federation.Unpack(to.Directory, to, lane, time.Now(), r.Value)
-		if err != nil {
-			t.Fatalf("record %d of %s: %v", r.Offset, lane.Topic(), err)
-		}
-		if len(o.Messages) > 0 {
-			return r.Value
+	var values [][]byte
+	for _, r := range p.readRecords(t, federation.Inbox(federation.Region(to))) {
+		if _, ok := hostile.ParcelFrom(federation.Region(from), r.Value); ok {
+			values = append(values, r.Value)
 		}
 	}
-	t.Fatalf("%s has %d records and no message", lane.Topic(), len(records))
-	return nil
+	return values
 }
 
-// TestPlainClientOnTheLane: a client that can write on a lane, but has no key, repeats, reorders, changes, reflects
-// and invents parcels. Each is counted and audited, nothing else changes, and the next genuine parcel is accepted.
-func TestPlainClientOnTheLane(t *testing.T) {
-	f := startInProcess(t, topology.Plan{PairTopics: true})
+// TestPlainClientInTheInbox: a client that can write to an inbox, but has no key, repeats, reorders, changes, reflects
+// and invents parcels. Each is counted, no region is blamed, nothing else changes, and the next payment succeeds.
+func TestPlainClientInTheInbox(t *testing.T) {
+	f := startInProcess(t, topology.Plan{})
 	pair := f.pairs[0]
 	f.makeGrant(t, pair)
 	f.mustCapture(t, pair, "80.00")
-	from, to := federation.Region(pair.Visit), federation.Region(pair.Payer.Region)
-	lane := federation.Lane{From: from, To: to}
-	client := f.openLanes(t)
-	records := client.readRecords(t, lane)
-	genuine := withMessages(t, f.openMember(t, string(to)), lane, records)
-	back := client.readRecords(t, federation.Lane{From: to, To: from})
-	stray := client.readRecords(t, federation.Lane{From: from, To: federation.Region(pair.Beneficiary.Region)})
-	list := forgeries(genuine, back[0].Value, stray[0].Value)
+	from, to, client := pair.Visit, pair.Payer.Region, f.openLanes(t)
+	records := client.listRecords(t, from, to)
+	longest := slices.MaxFunc(records, func(a, b []byte) int { return len(a) - len(b) })
+	reversed := slices.Clone(records)
+	slices.Reverse(reversed)
+	all := slices.Concat(records, reversed, forgeries(longest),
+		client.listRecords(t, to, from)[:1], client.listRecords(t, from, pair.Beneficiary.Region)[:1])
 
-	names := map[federation.Refusal]string{}
-	want := map[federation.Refusal]float64{}
-	before := map[federation.Refusal]float64{}
-	for _, x := range list {
-		names[x.why] = fmt.Sprintf(`gongji_parcels_refused_total{peer="%s",reason="%s"}`, from, x.why)
-		want[x.why]++
-		before[x.why] = f.sumMetric(t.Context(), string(to), names[x.why])
+	countRejected := func(ctx context.Context) float64 {
+		return f.sumMetric(ctx, to, inboxCounter(hostile.Forged)) + f.sumMetric(ctx, to, inboxCounter(hostile.Replayed)) +
+			f.sumMetric(ctx, to, inboxCounter(hostile.Malformed))
 	}
-	want[federation.RefusedReplayed] += float64(2 * len(records))
-	rest := f.readStates(t)
-
-	// All earlier records again, in the old and in the opposite order; then the forgeries.
-	var values [][]byte
-	for _, r := range records {
-		values = append(values, r.Value)
+	want, rest := countRejected(t.Context())+float64(len(all)), f.readStates(t)
+	for _, record := range all {
+		client.putRecords(t, federation.Inbox(federation.Region(to)), record)
 	}
-	client.putRecords(t, lane, values...)
-	slices.Reverse(values)
-	client.putRecords(t, lane, values...)
-	for _, x := range list {
-		client.putRecords(t, lane, x.record)
-	}
-
-	seen := map[federation.Refusal]float64{}
 	awaitCondition(t, "every forgery and every repeat is counted", func(ctx context.Context) bool {
-		for why, name := range names {
-			seen[why] = f.sumMetric(ctx, string(to), name) - before[why]
-		}
-		return maps.Equal(seen, want)
+		return countRejected(ctx) == want
 	})
-	awaitCondition(t, "the audit log has them all", func(ctx context.Context) bool {
-		for why, n := range want {
-			if f.countAuditEvents(ctx, string(to), "parcel_refused", string(from), string(why)) != n+before[why] {
-				return false
-			}
-		}
-		return true
-	})
+	f.checkNotBlamed(t, to, from)
 	for code, now := range f.readStates(t) {
 		if now != rest[code] {
 			t.Errorf("the books of %s have changed:\nbefore %+v\nafter  %+v", code, rest[code], now)
@@ -186,8 +141,8 @@ func TestPlainClientOnTheLane(t *testing.T) {
 	}
 
 	f.mustCapture(t, pair, "40.00")
-	l, err := f.readLinks(t.Context(), string(to))
-	if err != nil || l[string(from)].Forked {
+	l, err := f.readLinks(t.Context(), to)
+	if err != nil || l[from].Forked {
 		t.Errorf("the link: %+v, %v", l, err)
 	}
 	f.checkInvariants(t)

@@ -38,7 +38,7 @@ func TestMemberAbusesInbox(t *testing.T) {
 
 	var genuine [][]byte
 	for _, r := range bus.readRecords(t, inbox) {
-		if _, ok := hostile.ParcelFrom(inbox, honest, r.Value); ok {
+		if _, ok := hostile.ParcelFrom(honest, r.Value); ok {
 			genuine = append(genuine, r.Value)
 		}
 	}

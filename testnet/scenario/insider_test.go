@@ -97,7 +97,7 @@ func (x *insider) genuineTicket(t *testing.T, f *testFederation, to federation.R
 			}
 		}
 	}
-	t.Fatalf("no hold request on %s", x.Lane(to).Topic())
+	t.Fatalf("no hold request on %s", federation.Inbox(to).Topic())
 	return nil, ""
 }
 

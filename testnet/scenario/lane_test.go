@@ -45,7 +45,7 @@ func (p laneClient) readRecords(t *testing.T, lane federation.Lane) []federation
 // readParcels returns all parcels that a region has sent to a member, except those with a key that is no longer valid.
 func (p laneClient) readParcels(t *testing.T, from federation.Region, to *hostile.Member) []*federation.Opened {
 	t.Helper()
-	parcels, err := to.OpenRecords(from, p.readRecords(t, to.Route(from, to.Self)))
+	parcels, err := to.OpenRecords(from, p.readRecords(t, federation.Inbox(to.Self)))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -143,10 +143,10 @@ func (w *revocationTest) sendUntilRefused(t *testing.T, thief *hostile.Insider, 
 	done := pollUntil(ctx, func(ctx context.Context) bool {
 		parcel, err := thief.Pack(to, federation.Content{Epoch: 1})
 		if err == nil {
-			_, err = thief.Bus.Put(ctx, thief.Lane(to), thief.Wrap(to, parcel))
+			_, err = thief.Bus.Put(ctx, federation.Inbox(to), thief.Wrap(to, parcel))
 		}
 		if err != nil {
-			t.Errorf("%s: %v", thief.Lane(to).Topic(), err)
+			t.Errorf("%s: %v", federation.Inbox(to).Topic(), err)
 			return true
 		}
 		return w.countRefusals(ctx, string(to), string(thief.Self)) > before

@@ -14,7 +14,7 @@ import (
 
 // FourthRegion is the code of a fourth member. Its keys and certificates are made with the folder, since the
 // certificate authority exists only then. It has no nodes and no people, and is not in the first directory. Admit adds
-// it, for `testnet chaos --hostile`. It has no inbox, so the other regions use pair topics with it.
+// it, for `testnet chaos --hostile`.
 const FourthRegion = "440100"
 
 // makeFourth makes the member's keys, and writes its entry for the directory into a file.
@@ -25,7 +25,7 @@ func (m *folderMaker) makeFourth(a *certifier) error {
 	}
 	return writeJSON(m.layout.fourthMemberFile(), federation.Member{
 		Code: FourthRegion, Name: "广州", Aliases: []string{"Guangzhou"}, State: federation.MemberOpen,
-		Protocol: pairProtocol, Keys: keys,
+		Keys: keys,
 	})
 }
 
@@ -42,7 +42,8 @@ func Admit(l Layout, hash federation.Hash, now time.Time) (*federation.Directory
 				return fmt.Errorf("%w: its fourth member has already been admitted once; start a new testnet", ErrOther)
 			}
 		}
-		return addMember(data, member, Regions())
+		member.Protocol = federation.ProtocolInbox
+		return addMember(data, member)
 	})
 }
 

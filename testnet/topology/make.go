@@ -42,8 +42,6 @@ type Plan struct {
 	Sites string `json:"sites,omitempty"`
 	// Backups has the codes of the regions that have continuous backup, separated by commas.
 	Backups string `json:"backups,omitempty"`
-	// PairTopics lists the regions without inboxes, as earlier releases did. The nodes create the topics of each pair.
-	PairTopics bool `json:"pair_topics,omitempty"`
 	// NoCenter leaves the clearing center out of the first directory, so the regions clear in rounds.
 	NoCenter bool `json:"no_center,omitempty"`
 	// Platform registers the load generator as a platform that signs its requests and uses mutual TLS.

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"gongji/crypto/keyfile"
@@ -32,6 +33,22 @@ func NewestDirectory(l Layout, plan Plan) (*federation.Directory, error) {
 		}
 	}
 	return newest, nil
+}
+
+// GiveInboxes publishes the version after d if that has members without an inbox, as a folder of an earlier release
+// may. It reports whether it has.
+func GiveInboxes(l Layout, d *federation.Directory, now time.Time) (bool, error) {
+	lacking := slices.DeleteFunc(slices.Clone(d.Members()), federation.Member.HasInbox)
+	if len(lacking) == 0 {
+		return false, nil
+	}
+	return true, publishAfter(l, d, now, func(data *federation.DirectoryData) error {
+		var err error
+		for _, m := range lacking {
+			err = errors.Join(err, root.SetProtocol(data, m.Code, federation.ProtocolInbox))
+		}
+		return err
+	})
 }
 
 // Renew replaces all certificates, and publishes the version after d. Running nodes read the new files automatically.

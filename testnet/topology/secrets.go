@@ -34,11 +34,7 @@ const (
 	validFor    = 2 * 365 * 24 * time.Hour
 	// Nodes verify TLS by the advanced clock, and must still reach each other when the directory has expired.
 	tlsValidFor = validFor + AheadMax
-	pairsFrom   = "2020-01-01"
 )
-
-// pairProtocol is the protocol that the directory lists for a member without an inbox. Every release supports it.
-const pairProtocol = 1
 
 // Files of a region's folder.
 const (
@@ -134,21 +130,17 @@ func makeDirectory(
 	}
 	data := root.Begin(now.Add(-validBefore), now.Add(validFor))
 	root.Trust(&data, [][]byte{a.root, a.issuer.Certificate().Raw}, [][]byte{a.list})
-	for i, r := range Regions() {
+	for _, r := range Regions() {
 		member := federation.Member{
 			Code: federation.Region(r.Code), Name: r.NameZH, Aliases: plan.aliases(r), State: federation.MemberOpen,
 			Protocol: federation.ProtocolInbox, Keys: keys[r.Code],
 		}
-		var pairedWith []Region // members with inboxes are open to each other without entries
-		if plan.PairTopics {
-			member.Protocol, pairedWith = pairProtocol, Regions()[:i]
-		}
-		err := addMember(&data, member, pairedWith)
+		err := addMember(&data, member)
 		if err = cmp.Or(err, root.SetContact(&data, member.Code, "测试值班室 000-00"+r.Code)); err != nil {
 			return config.Root{}, err
 		}
 	}
-	if !plan.PairTopics && !plan.NoCenter { // a center needs an inbox
+	if !plan.NoCenter {
 		if err := root.NameCenter(&data, CenterRegion); err != nil {
 			return config.Root{}, err
 		}
@@ -161,17 +153,12 @@ func makeDirectory(
 	return listed, errors.Join(err, ring.Close())
 }
 
-// addMember adds a member to a draft of the directory, with its bank account and with an open pair entry for each of
-// the given regions.
-func addMember(data *federation.DirectoryData, member federation.Member, pairedWith []Region) error {
-	err := root.AddRegion(data, member)
-	if err == nil {
-		err = root.SetBankAccount(data, member.Code, BankAccount(string(member.Code)))
+// addMember adds a member and its bank account to a draft of the directory.
+func addMember(data *federation.DirectoryData, member federation.Member) error {
+	if err := root.AddRegion(data, member); err != nil {
+		return err
 	}
-	for i := 0; err == nil && i < len(pairedWith); i++ {
-		err = root.OpenPair(data, federation.Pair{A: federation.Region(pairedWith[i].Code), B: member.Code, From: pairsFrom})
-	}
-	return err
+	return root.SetBankAccount(data, member.Code, BankAccount(string(member.Code)))
 }
 
 // signDirectory signs a directory with the root's key, and replaces the file. It returns the public key.

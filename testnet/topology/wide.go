@@ -26,9 +26,8 @@ var wideProvinces = []int{
 
 // Wide describes a federation in which WideRegion has an open pair with each of many peers.
 type Wide struct {
-	Peers      int
-	Families   int  // beneficiaries in WideRegion, each with a payer at one peer; at most 1,000
-	PairTopics bool // the members have no inboxes
+	Peers    int
+	Families int // beneficiaries in WideRegion, each with a payer at one peer; at most 1,000
 }
 
 // PeerCode returns the code of a peer, counted from 0.
@@ -46,14 +45,6 @@ func (w Wide) Pairs() []Pair {
 		}}
 	}
 	return pairs
-}
-
-// Route returns the lane that carries the parcels from one member to another.
-func (w Wide) Route(from, to federation.Region) federation.Lane {
-	if w.PairTopics {
-		return federation.Lane{From: from, To: to}
-	}
-	return federation.Inbox(to)
 }
 
 // Make makes the federation in an empty or missing folder. It makes a regular one first, and then replaces its
@@ -101,14 +92,8 @@ func (w Wide) admitMembers(l Layout, now time.Time) (federation.DirectoryData, e
 		m := federation.Member{
 			Code: federation.Region(code), Name: "示例" + code, State: federation.MemberOpen, Protocol: federation.ProtocolInbox,
 		}
-		if w.PairTopics {
-			m.Protocol = federation.Version
-		}
 		if m.Keys, err = a.makeRegionKeys(l.Region(code), code, now); err == nil {
-			err = addMember(&data, m, nil)
-		}
-		if err == nil && w.PairTopics && code != WideRegion {
-			err = root.OpenPair(&data, federation.Pair{A: WideRegion, B: m.Code, From: pairsFrom})
+			err = addMember(&data, m)
 		}
 		if err != nil {
 			return data, err

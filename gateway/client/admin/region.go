@@ -146,7 +146,7 @@ type Link struct {
 	Recovery *LinkRecovery `json:"reunion,omitempty"`
 	Closed   bool          `json:"closed,omitempty"` // for new payments: by directory, rules or a pause
 	Paused   bool          `json:"paused,omitempty"` // by this region's operators
-	// Route is how this region sends to the peer: RouteInbox or RoutePairTopics.
+	// Route is RouteInbox, or RouteNone while the directory gives one of the two regions no inbox.
 	Route string `json:"route,omitempty"`
 	Name  string `json:"name,omitempty"` // from the directory; only in Links
 	// Retired says that the peer is a closed member for which nothing waits. Its gateway may be switched off.
@@ -157,8 +157,8 @@ type Link struct {
 
 // The routes of a Link.
 const (
-	RouteInbox      = "inbox"
-	RoutePairTopics = "pair_topics"
+	RouteInbox = "inbox"
+	RouteNone  = "none"
 )
 
 // LinkRecovery is how far a link is that has begun anew after a restore.

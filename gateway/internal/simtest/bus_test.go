@@ -177,7 +177,7 @@ func (b *faultyBus) Publish(ctx context.Context, l federation.Lane, value []byte
 		b.publishLater(l, value, by)
 	}
 	err := b.inner.Publish(ctx, l, value)
-	if err == nil && l.IsInbox() {
+	if err == nil {
 		b.w.tap.keep(l.To, value)
 	}
 	return err

@@ -275,7 +275,7 @@ func (c *centerDrill) checkNotDelayed() {
 		c.changeLanes(code, c.codes, c.Bus.Mend)
 	}
 	c.updateLagging()
-	time.Sleep(heartbeat + time.Second)
+	time.Sleep(greetingTime)
 	if isWaiting {
 		for range 3 {
 			c.work(c.codes...)
@@ -375,7 +375,7 @@ func (c *centerDrill) restore(code federation.Region) {
 	time.Sleep(5 * time.Second)
 	generation := 1 + c.Regions[code].Ledger.InForce().History.Generation
 	c.put(code, &ledger.BeginRecovery{Generation: generation, Epoch: c.Regions[code].Exchange.NewEpoch()})
-	time.Sleep(heartbeat + time.Minute)
+	time.Sleep(greetingTime + time.Minute)
 	c.put(code, &ledger.FinishRecovery{Generation: generation})
 	time.Sleep(10 * time.Second)
 }
@@ -415,7 +415,7 @@ func (c *centerDrill) restoreCreditor(code federation.Region) {
 				totals)
 		}
 	}
-	time.Sleep(heartbeat + time.Second)
+	time.Sleep(greetingTime)
 }
 
 // finish clears the last days, lets the offices finish their work, and checks that nothing is left.

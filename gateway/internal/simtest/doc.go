@@ -51,19 +51,12 @@
 // between machines have a delay and can be cut. Each node has its own clock. The API is called directly instead of
 // through a socket. Everything runs in one testing/synctest bubble, so ten minutes of virtual time take a few seconds.
 //
-// # Routes
+// # Directories
 //
-// The seed selects the topics that the regions use:
+// With one seed in eight, one region begins with pair entries, which a later directory removes under load. In the
+// storm, that region also lacks its inbox for a while. The regions receive each version some seconds apart.
 //
-//   - inboxes: Every member has an inbox from the start. Most seeds use this plan.
-//   - isolated: Every member has an inbox, and two regions keep their pair topics with kafka.pair_topics.
-//   - changeover: One region starts with pair topics. At a random moment under load, a new directory raises its
-//     protocol, and a later one removes its pair entries. The regions receive each version some seconds apart.
-//   - pairs: No member has an inbox.
-//
-// Odd seeds with inboxes and without a drill also have a clearing center.
-//
-// At the end of a run, every link must use the topics that the newest directory and the configuration specify.
+// Most odd seeds without a drill have a clearing center.
 //
 // # The storm
 //
@@ -249,7 +242,6 @@
 //   - -seeds N and -soak DURATION run consecutive seeds, from -seed or from a random one.
 //   - -drill NAME runs only that drill for each seed.
 //   - -without A,B leaves out these actions.
-//   - -routes P uses the plan P for every seed.
 //   - -story prints all events, even if the run passes.
 //   - -families=false leaves out the families.
 package simtest

@@ -86,11 +86,9 @@ func (l *liar) interceptRecord(from federation.Region, topic federation.Lane, va
 	lane := federation.Lane{From: from, To: topic.To}
 	isLie := string(from) == l.peer.code && string(topic.To) == l.victim.code
 	switch {
-	case isLie && topic.IsInbox():
-		return federation.TagRecord(l.sealer.suite.MAC, l.secret, l.falsifyParcel(lane, value[federation.TagSize:]))
 	case isLie:
-		return l.falsifyParcel(lane, value)
-	case string(from) == l.victim.code && string(topic.To) == l.peer.code && topic.IsInbox() && l.secret == nil:
+		return federation.TagRecord(l.sealer.suite.MAC, l.secret, l.falsifyParcel(lane, value[federation.TagSize:]))
+	case string(from) == l.victim.code && string(topic.To) == l.peer.code && l.secret == nil:
 		l.readSecret(lane, value[federation.TagSize:])
 	}
 	return value

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 
 	"gongji/adapters"
@@ -27,12 +26,6 @@ func (d *drill) markReplaced(lost []*lostCluster) {
 func (d *drill) checkOldNodesStop(lost []*lostCluster) error {
 	var runs []*nodeRun
 	for _, c := range lost {
-		if d.isBeyondReach(c) {
-			for _, m := range c.old {
-				d.cutPower(m) // the manual tells operators to shut them down
-			}
-			continue
-		}
 		for _, m := range c.old {
 			if d.loss.old == oldReturning {
 				d.events.addEvent("FAULT", "", "%s is back", m.id)
@@ -49,17 +42,6 @@ func (d *drill) checkOldNodesStop(lost []*lostCluster) error {
 		}
 		return nil
 	})
-}
-
-// isBeyondReach reports whether nothing can tell a region's old nodes about the recovery. They have no fence, and lack
-// the directory that has given the region its inbox, so they read only pair topics that the peers have left.
-func (d *drill) isBeyondReach(c *lostCluster) bool {
-	r := c.region
-	if d.loss.old == oldDestroyed || r.core != nil && !r.plainCore || d.routes != routesChangeover || r != d.oddRegion {
-		return false
-	}
-	hasInbox := func(m *machine) bool { return m.askAdmin(http.MethodGet, "/admin/v1/directory/2", "", nil) == nil }
-	return slices.ContainsFunc(r.machines, hasInbox) && !slices.ContainsFunc(c.old, hasInbox)
 }
 
 // releaseLateHolds releases the backing holds that old nodes have placed since the recovery began.

@@ -58,9 +58,6 @@ func (d *drill) playDrill() error {
 // chooseSubject draws the region that the operator works on, and leaves the others one node each.
 func (d *drill) chooseSubject() {
 	d.patience, d.subject = drillPatience, pickOne(d.rng, d.regions)
-	if d.plan.hasDrill("flood") && d.routes == routesIsolated {
-		d.subject = d.oddRegion
-	}
 	if d.plan.hasDrill("unfit") || d.plan.hasDrill("repair") {
 		d.subject = d.regions[len(d.regions)-1] // It has a core system.
 	}

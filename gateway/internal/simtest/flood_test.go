@@ -121,12 +121,9 @@ func (f *flood) drawRecord() []byte {
 	return record
 }
 
-// floodInbox writes so many records to a region's inbox within a time. Without an inbox, nothing happens.
+// floodInbox writes so many records to a region's inbox within a time.
 func (w *world) floodInbox(rng *rand.Rand, victim *region, records int, during time.Duration) error {
 	inbox := federation.Inbox(federation.Region(victim.code))
-	if !w.directory.Load().HasInbox(inbox.To) {
-		return nil
-	}
 	f, err := w.newFlood(rng, victim)
 	if err != nil {
 		return err
@@ -165,11 +162,10 @@ func (w *world) playFloods(during time.Duration) {
 	}
 }
 
-// checkAuditLine fails the run if a region blames a peer for a record that the peer has not written. It ignores pairs
-// that have had pair topics, because the broker's damage and replays on those are reported under the sender's name.
+// checkAuditLine fails the run if a region blames a peer for a record that the peer has not written.
 func (w *world) checkAuditLine(r *region, attrs map[string]string) {
 	peer, reason := attrs["peer"], federation.Refusal(attrs["reason"])
-	if attrs["event"] != "parcel_refused" || !w.usesInbox(w.firstDirectory, peer, r.code) {
+	if attrs["event"] != "parcel_refused" {
 		return
 	}
 	// These reasons come from an honest sender's wrong clock, its restore, and its start before the first upgrade.
@@ -191,9 +187,6 @@ func (d *drill) keepOneMachine() error {
 // playFlood floods the subject's inbox during payments. No other fault occurs, so no honest peer may be blamed or
 // slowed down for any reason.
 func (d *drill) playFlood() error {
-	if !d.firstDirectory.HasInbox(federation.Region(d.subject.code)) {
-		return nil
-	}
 	time.Sleep(roundLength / 4) // the regions exchange their secrets
 	m := d.subject.machines[0]
 	before, err := m.readCounters()

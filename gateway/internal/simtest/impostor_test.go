@@ -151,37 +151,26 @@ func (g *lostRegion) sendParcel(ctx context.Context, query *federation.Message) 
 	if query != nil {
 		c.Messages = append([]federation.Message{*query}, c.Messages...)
 	}
-	if g.hasInbox() {
-		c.Protocol, c.Messages = federation.ProtocolInbox, append([]federation.Message{makeGreeting()}, c.Messages...)
-	}
+	c.Messages = append([]federation.Message{makeGreeting()}, c.Messages...)
 	randomBytes(uint64(time.Now().UnixNano()))(c.ParcelID[:]) //nolint:gosec // only to differ
 	data, err := federation.Pack(g.dir, g.sealer, lostRegionCode, c)
 	if err != nil {
 		return err
 	}
-	if g.hasInbox() {
-		return g.bus.Publish(ctx, federation.Inbox(c.To), federation.TagRecord(g.sealer.suite.MAC, g.secret, data))
-	}
-	return g.bus.Publish(ctx, federation.Lane{From: lostRegionCode, To: c.To}, data)
+	return g.bus.Publish(ctx, federation.Inbox(c.To), federation.TagRecord(g.sealer.suite.MAC, g.secret, data))
 }
 
-func (g *lostRegion) hasInbox() bool { return g.dir.HasInbox(lostRegionCode) }
-
-// receiveParcels reads the pair topic or the inbox for a second and handles what comes.
+// receiveParcels reads the inbox for a second and handles what comes.
 func (g *lostRegion) receiveParcels(ctx context.Context) error {
 	lane := federation.Lane{From: lostRegionPayerHome, To: lostRegionCode}
-	topic, tagSize := lane, 0
-	if g.hasInbox() {
-		topic, tagSize = federation.Inbox(lostRegionCode), federation.TagSize
-	}
 	for end := time.Now().Add(time.Second); time.Now().Before(end); {
-		records, next, err := g.bus.Fetch(ctx, topic, g.offset)
+		records, next, err := g.bus.Fetch(ctx, federation.Inbox(lostRegionCode), g.offset)
 		if err != nil {
 			return err
 		}
 		g.offset = next
 		for _, rec := range records {
-			o, err := federation.Unpack(g.dir, g.sealer, lane, time.Now(), rec.Value[tagSize:])
+			o, err := federation.Unpack(g.dir, g.sealer, lane, time.Now(), rec.Value[federation.TagSize:])
 			if err == nil {
 				g.handleParcel(o)
 			}

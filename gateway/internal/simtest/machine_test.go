@@ -90,14 +90,6 @@ func raftTuning() raftlog.Tuning {
 	}
 }
 
-// exchangeTiming is the exchange's timing with half the heartbeats, so that fewer parcels have to be computed.
-func exchangeTiming() exchange.Timing {
-	t := exchange.DefaultTiming()
-	t.Heartbeat = 2 * time.Second
-	t.Unreachable = 8 * time.Second
-	return t
-}
-
 // nodeConfig is the configuration of the machine's node.
 func (m *machine) nodeConfig() config.Config {
 	c := config.Default()
@@ -107,7 +99,6 @@ func (m *machine) nodeConfig() config.Config {
 		c.Peers = append(c.Peers, config.Peer{ID: p.id, Addr: p.addr, API: "http://" + p.addr})
 	}
 	c.Kafka.Brokers, c.Kafka.CreateTopics = []string{brokerAddr}, true
-	c.Kafka.PairTopics = m.w.listIsolated(m.region.code)
 	c.Directory.Roots, c.Directory.Threshold = []config.Root{m.w.root}, 1
 	c.Directory.RequireCertificates = false
 	c.Adapter.PeopleFile, c.RulesFile = m.region.peopleFile, m.region.rulesFile
@@ -148,7 +139,7 @@ func (m *machine) start() error {
 			return m.w.net.dial(ctx, l.end, address)
 		},
 		Bus: bus, Ring: m.connectKeys(), Directory: m.w.directory.Load().Signed(), Tuning: raftTuning(),
-		Settle: exchangeTiming(), Silent: true, ConfirmedClock: time.Now, SelfTested: m.w.selfTested.Swap(true),
+		Settle: exchange.DefaultTiming(), Silent: true, ConfirmedClock: time.Now, SelfTested: m.w.selfTested.Swap(true),
 		NoticeTransport: m.w.webhooks, ChecksHealth: m.w.plan.hasDrill("unfit"),
 	}
 	if m.w.plan.defaultTuning {

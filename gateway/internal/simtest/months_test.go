@@ -33,12 +33,12 @@ import (
 )
 
 const (
-	guangzhou federation.Region = "440100"
-	xiamen    federation.Region = "350200"
+	greetingTime                   = 2 * time.Minute // after which regions have found each other again
+	guangzhou    federation.Region = "440100"
+	xiamen       federation.Region = "350200"
 
 	simulatedMonths = 5                // from October, so that the premium season and the year end in between
 	leadersWait     = 11 * time.Minute // the leaders' loops run every ten minutes
-	heartbeat       = 2 * time.Minute  // rare, because each one is signed
 
 	// monthsPaymentAge lets payments leave the state during a run, soon after their month is cleared.
 	monthsPaymentAge = 45 * 24 * time.Hour
@@ -112,13 +112,7 @@ func newMonths(t *testing.T, seed uint64, codes ...federation.Region) *months {
 // configureRounds returns a federation without a clearing center.
 func configureRounds(t *testing.T, seed uint64) regiontest.Config {
 	t.Helper()
-	config := regiontest.Config{NoInboxes: true, Directory: func(d *federation.DirectoryData) {
-		for i := range d.Members { // odd seeds have only line rounds; in even ones, at most Guangzhou lacks an inbox
-			if member := &d.Members[i]; seed%2 == 0 && (member.Code != guangzhou || seed%4 == 0) {
-				member.Protocol = federation.ProtocolInbox
-			}
-		}
-	}}
+	config := regiontest.Config{ListsPairs: true}
 	if seed%2 == 0 {
 		config.Archives, config.ArchiveMessages, config.PaymentAge = t.TempDir(), 200, monthsPaymentAge
 	}
@@ -131,7 +125,6 @@ func (m *months) start(seed uint64, config regiontest.Config) {
 	config.Codes, config.Clock, config.Timing = m.codes, m.now, exchange.DefaultTiming()
 	config.Cores = map[federation.Region]adapters.Core{}
 	config.Like = map[federation.Region]federation.Region{guangzhou: regiontest.Beijing, xiamen: regiontest.Beijing}
-	config.Timing.Heartbeat, config.Timing.Unreachable = heartbeat, 3*heartbeat
 	for _, code := range []federation.Region{regiontest.Shanghai, regiontest.Fuzhou} {
 		m.cores[code] = adaptertest.NewCoreWith(adaptertest.SimOptions{
 			Seed: seed, Clock: m.now,

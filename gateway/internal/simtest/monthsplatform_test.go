@@ -45,7 +45,7 @@ func (m *months) makeFamilies() {
 			})
 		}
 	}
-	time.Sleep(heartbeat + time.Second)
+	time.Sleep(greetingTime)
 	for i, patient := range m.patients {
 		first := (i/2 + 1 + i%2) % len(payers)
 		m.makeGrant(payers[first], patient, i%2 == 0)

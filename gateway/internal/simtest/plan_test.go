@@ -30,7 +30,6 @@ type plan struct {
 	seed          uint64
 	drill         drillKind // without a name if the run has none
 	start         time.Time
-	routes        routePlan
 	kafka         bool // otherwise the bus is in memory
 	defaultTuning bool // otherwise files and buffers are tiny
 	regions       []regionPlan
@@ -92,7 +91,7 @@ func drawSettings(seed uint64) plan {
 	rng := newNamedStream(seed, "settings")
 	isLarge := rng.IntN(16) == 0
 	p := plan{
-		seed: seed, routes: chooseRoutes(seed), kafka: rng.IntN(12) == 0 || isLarge, defaultTuning: rng.IntN(8) == 0,
+		seed: seed, kafka: rng.IntN(12) == 0 || isLarge, defaultTuning: rng.IntN(8) == 0,
 		start: time.Date(2000, time.July, 1+rng.IntN(184), 10, 0, 0, 0, date.Beijing()),
 	}
 	for range regionCodes() {
@@ -109,7 +108,7 @@ func drawSettings(seed uint64) plan {
 
 // planDrill returns a plan that has only a drill. The drill removes the nodes that it does not need.
 func planDrill(seed uint64, d drillKind) plan {
-	return plan{seed: seed, drill: d, routes: chooseRoutes(seed), kafka: true, regions: []regionPlan{
+	return plan{seed: seed, drill: d, kafka: true, regions: []regionPlan{
 		{core: coreEmbedded, nodes: nodesEach}, {core: coreEmbedded, nodes: nodesEach}, {core: coreFull, nodes: nodesEach},
 	}}
 }
@@ -119,7 +118,7 @@ func (p plan) hasDrill(names ...string) bool { return slices.Contains(names, p.d
 // hasCenter reports whether one of the three regions is the clearing center. No step gives a restored center a new
 // epoch.
 func (p plan) hasCenter() bool {
-	return p.drill.name == "" && p.routes == routesInboxes && p.seed%2 == 1
+	return p.drill.name == "" && p.seed%2 == 1 && p.seed%8 != 3
 }
 
 // reportGap returns an error if a fixed seed lacks something that its drill is about. Other seeds may lack it by
@@ -136,7 +135,7 @@ func (p plan) String() string {
 		return fmt.Sprintf("the plan of seed %d:\n  drill: %s\n", p.seed, p.drill.name)
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "the plan of seed %d:\n  routes: %s, Kafka: %t, default tuning: %t\n", p.seed, p.routes, p.kafka,
+	fmt.Fprintf(&b, "the plan of seed %d:\n  changeover: %t, Kafka: %t, default tuning: %t\n", p.seed, p.hasChangeover(), p.kafka,
 		p.defaultTuning)
 	if p.drill.name != "" {
 		fmt.Fprintf(&b, "  drill: %s\n", p.drill.name)

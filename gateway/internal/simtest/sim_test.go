@@ -89,7 +89,7 @@ func (p plan) formatArguments() string {
 		text += " -drill " + p.drill.name
 	}
 	flag.Visit(func(f *flag.Flag) {
-		if slices.Contains([]string{"without", "routes", "families", "only", "payments", "faults"}, f.Name) {
+		if slices.Contains([]string{"without", "families", "only", "payments", "faults"}, f.Name) {
 			text += fmt.Sprintf(" -%s=%s", f.Name, f.Value)
 		}
 	})

@@ -43,8 +43,7 @@ type world struct {
 	cache            *pebble.Cache
 	root             config.Root
 	rootSigners      sync.Map // a federation.SignFunc for each ID of a root key
-	routes           routePlan
-	oddRegion        *region // it changes over, or it is not part of the isolated pair
+	oddRegion        *region  // it changes over, or it is not part of the isolated pair
 	changeoverBegan  atomic.Bool
 	selfTested       atomic.Bool
 	firstDirectory   *federation.Directory
@@ -149,7 +148,7 @@ func newWorld(p plan, dir string) (*world, error) {
 	seed := p.seed
 	w := &world{
 		seed: seed, rng: rand.New(rand.NewPCG(seed, 0x706c616e)), events: newEventLog(), net: newNetwork(seed),
-		busFaults: &busFaults{}, cache: pebble.NewCache(8 << 20), patience: 90, routes: p.routes, plan: p,
+		busFaults: &busFaults{}, cache: pebble.NewCache(8 << 20), patience: 90, plan: p,
 		requestTimeout: requestTimeout,
 	}
 	w.broker = &broker{w: w, memory: membus.New(seed)}
@@ -301,9 +300,7 @@ func (w *world) makeDirectory() error {
 		return err
 	}
 	data.Members = append(data.Members, directoryMember(lostRegionCode, keys))
-	if err = w.planRoutes(&data); err != nil {
-		return err
-	}
+	w.planRoutes(&data)
 	w.root = config.Root{ID: "root", Public: base64.StdEncoding.EncodeToString(root.Public())}
 	w.addRootSigner(w.root.ID, root.Sign)
 	err = w.signDirectory(data)

@@ -39,7 +39,7 @@ type opList struct{ cli.RemoteList }
 // Run prints a line for each operator.
 func (l *opList) Run(ctx context.Context, p *cli.Program) error {
 	if l.WantsJSON() {
-		return l.CopyAnswer(ctx, p, "/admin/v1/operators")
+		return l.Remote.CopyAnswer(ctx, p, "/admin/v1/operators")
 	}
 	all, err := cli.GetAnswer[admin.Operators](ctx, p, l.Remote, "/admin/v1/operators")
 	if err != nil {
@@ -59,7 +59,7 @@ func (l *opList) Run(ctx context.Context, p *cli.Program) error {
 }
 
 type opAdd struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	File string `arg:"" help:"Registration, from gateway operators enroll."`
 	Role string `required:"" enum:"observer,operator,security_officer,auditor" help:"Role: ${enum}."`
@@ -93,7 +93,7 @@ func (a *opAdd) Run(ctx context.Context, p *cli.Program) error {
 	if err = confirmFingerprint(ctx, p); err != nil {
 		return err
 	}
-	_, err = a.DoJSON(ctx, p, http.MethodPost, "/admin/v1/operators", in)
+	_, err = a.Remote.DoJSON(ctx, p, http.MethodPost, "/admin/v1/operators", in)
 	return err
 }
 
@@ -120,7 +120,7 @@ func (a *opAdd) addCertificate(ctx context.Context, p *cli.Program, card *operat
 
 // operatorChange is a command that changes one operator: the node's call has the same name as the command.
 type operatorChange struct {
-	cli.Remote
+	cli.RemoteFlags
 	cli.ReasonFlag
 
 	Name string `arg:"" help:"Name of the operator."`
@@ -128,7 +128,7 @@ type operatorChange struct {
 
 // Run makes the change, or proposes it.
 func (n *operatorChange) Run(ctx context.Context, p *cli.Program, command *kong.Context) error {
-	_, err := n.WithReason(n.Reason).DoJSON(ctx, p, http.MethodPost,
+	_, err := n.Remote.WithReason(n.Reason).DoJSON(ctx, p, http.MethodPost,
 		"/admin/v1/operators/"+url.PathEscape(n.Name)+"/"+command.Selected().Name, nil)
 	if err == nil {
 		p.Warn("The change is in effect. / 变更已生效。\n")

@@ -40,7 +40,7 @@ func (r *platformRegister) readRequest(p *cli.Program) error {
 // warnIfNoIssuer warns if gateway platforms certificate cannot give the registered key the certificate that it needs.
 // It asks for the certificate of no TLS key. Every region rejects that, and one without an online CA says so first.
 func (r *platformRegister) warnIfNoIssuer(ctx context.Context, p *cli.Program) {
-	a, err := r.ExchangeCall(ctx, cli.Call{
+	a, err := r.Remote.ExchangeCall(ctx, cli.Call{
 		Method: http.MethodPost, Path: certificatePath(r.Key), Kind: "application/json", Body: []byte("{}"),
 	})
 	var problem client.Problem
@@ -56,7 +56,7 @@ func certificatePath(keyID string) string {
 }
 
 type platformCertificate struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	Request string `arg:"" help:"The platform's request file, which must be registered."`
 	KeyID   string `placeholder:"ID" help:"Registered key ID. Default: the name in the request."`

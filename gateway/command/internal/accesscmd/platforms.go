@@ -28,13 +28,13 @@ type PlatformCommands struct {
 }
 
 type platformList struct {
-	cli.Remote
+	cli.RemoteFlags
 	cli.OutputFlag
 }
 
 // Run prints a line for each key.
 func (l *platformList) Run(ctx context.Context, p *cli.Program) error {
-	data, err := l.DoJSON(ctx, p, http.MethodGet, "/admin/v1/platforms", nil)
+	data, err := l.Remote.DoJSON(ctx, p, http.MethodGet, "/admin/v1/platforms", nil)
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (l *platformList) Run(ctx context.Context, p *cli.Program) error {
 }
 
 type platformRegister struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	Key      string   `arg:"" optional:"" help:"Key ID, which the platform sends as Gongji-Key or as appId."`
 	Request  string   `placeholder:"FILE" help:"The platform's request, which provides the key ID and both keys."`
@@ -127,7 +127,7 @@ func (r *platformRegister) Run(ctx context.Context, p *cli.Program) error {
 }
 
 type platformRevoke struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	Key    string `arg:"" help:"Key ID."`
 	Reason string `required:"" help:"Reason, for the key list and the audit log."`

@@ -23,7 +23,7 @@ type BookCommands struct {
 }
 
 type bookPost struct {
-	cli.Remote
+	cli.RemoteFlags
 	FileChoice
 
 	File   string `arg:"" help:"CSV, TSV, XLSX or XLS file."`
@@ -38,7 +38,7 @@ func (b *bookPost) IsOffline() bool { return b.DryRun }
 // Run reads the whole file first and sends nothing if one row is wrong. Every entry has its own number, so a file that
 // was sent in part can be sent again.
 func (b *bookPost) Run(ctx context.Context, p *cli.Program) error {
-	if !b.DryRun && b.Admin == "" {
+	if !b.DryRun && b.Remote.Admin == "" {
 		return cli.UsageErrorf("specify the node with --admin URL, or use --dry-run to check the file without a node")
 	}
 	file := bookentry.File{Path: b.File, Kind: b.Kind}

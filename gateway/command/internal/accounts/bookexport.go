@@ -16,7 +16,7 @@ type bookExports struct {
 }
 
 type bookDownload struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	Out string `required:"" placeholder:"FILE" help:"Output file. It must not exist."`
 }
@@ -51,7 +51,7 @@ func (b *bookMovements) Run(ctx context.Context, p *cli.Program) error {
 }
 
 func (e *bookDownload) downloadTo(ctx context.Context, p *cli.Program, path string) error {
-	summary, err := e.Download(ctx, p, path, e.Out)
+	summary, err := e.Remote.Download(ctx, p, path, e.Out)
 	if err != nil {
 		return err
 	}

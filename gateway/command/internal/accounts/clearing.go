@@ -136,7 +136,7 @@ type clearingAct struct {
 }
 
 func (c *clearingAct) toAct() *cli.RemoteAct {
-	return &cli.RemoteAct{Remote: c.Remote, OutputFlag: c.OutputFlag, Reason: c.Reason}
+	return &cli.RemoteAct{RemoteFlags: c.RemoteFlags, OutputFlag: c.OutputFlag, Reason: c.Reason}
 }
 
 type clearingConfirm struct {

@@ -21,7 +21,7 @@ import (
 )
 
 type clearingInstruct struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	Out string `required:"" placeholder:"FILE" help:"Payment list, ending in .xlsx or .csv. It must not exist."`
 }
@@ -196,7 +196,7 @@ func postBooking(ctx context.Context, p *cli.Program, a *cli.RemoteAct, verb str
 	if a.WantsJSON() {
 		return a.PostAct(ctx, p, cli.ClearingPath+verb, body, "")
 	}
-	data, err := a.WithReason(a.Reason).DoJSON(ctx, p, http.MethodPost, cli.ClearingPath+verb, body)
+	data, err := a.Remote.WithReason(a.Reason).DoJSON(ctx, p, http.MethodPost, cli.ClearingPath+verb, body)
 	if errors.Is(err, cli.ErrWaits) {
 		pending, _ := cli.ParseJSON[admin.PendingAct](data) // DoJSON has read it
 		act, unread := cli.GetAnswer[admin.Act](ctx, p, a.Remote,

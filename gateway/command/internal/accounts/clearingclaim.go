@@ -47,7 +47,7 @@ func (c *clearingExport) fetchClaim(ctx context.Context, p *cli.Program, claim *
 	ctx, cancel := context.WithTimeout(ctx, cli.ExportSilence)
 	defer cancel()
 	path := cli.ClearingPath + "/institutions?month=" + url.QueryEscape(c.Month)
-	response, err := c.StartCall(ctx, cli.Call{Method: http.MethodGet, Path: path}) //nolint:bodyclose // by ReadBody
+	response, err := c.Remote.StartCall(ctx, cli.Call{Method: http.MethodGet, Path: path}) //nolint:bodyclose // by ReadBody
 	if err != nil {
 		return err
 	}

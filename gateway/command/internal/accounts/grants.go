@@ -34,7 +34,7 @@ func (e *grantsExport) Run(ctx context.Context, p *cli.Program) error {
 }
 
 type grantsImport struct {
-	cli.Remote
+	cli.RemoteFlags
 	cli.ReasonFlag
 	FileChoice
 
@@ -84,7 +84,7 @@ func (i *grantsImport) Run(ctx context.Context, p *cli.Program) error {
 		return err
 	case list.Totals.Rows == 0:
 		return errors.Join(p.PrintPair("the file has no bindings", "文件中没有绑定记录"), errEmptyFile)
-	case i.Admin == "" && i.DryRun:
+	case i.Remote.Admin == "" && i.DryRun:
 		return p.PrintPair("all rows are valid, and nothing was imported (dry run). Add --admin to check the people too.",
 			"格式全部正确，未导入。加 --admin 可同时核对人员。")
 	}

@@ -53,7 +53,7 @@ type grantSender struct {
 // send gets the approval, and imports all parts. It writes the result file even if it is interrupted.
 func (i *grantsImport) send(ctx context.Context, p *cli.Program, list *grantimport.List) error {
 	s := &grantSender{
-		p: p, to: i.WithReason(i.Reason), list: list, results: make([][]admin.GrantResult, len(list.Parts)),
+		p: p, to: i.Remote.WithReason(i.Reason), list: list, results: make([][]admin.GrantResult, len(list.Parts)),
 		reasons: map[admin.Words]*admin.Words{}, correct: i.Correct,
 		plan: correctionPlan{changes: make([][]admin.GrantChange, len(list.Parts)), isLive: make([]bool, len(list.Parts))},
 	}

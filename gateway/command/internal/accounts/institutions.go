@@ -31,7 +31,7 @@ type InstitutionCommands struct {
 
 // InstitutionsImport is the command gateway institutions import.
 type InstitutionsImport struct {
-	cli.Remote
+	cli.RemoteFlags
 	FileChoice
 
 	File        string   `arg:"" help:"CSV, TSV, XLSX or XLS file."`
@@ -49,7 +49,7 @@ func (i *InstitutionsImport) IsOffline() bool { return i.DryRun }
 
 // Run checks the whole file first. If one row is invalid, nothing is imported.
 func (i *InstitutionsImport) Run(ctx context.Context, p *cli.Program) error {
-	if !i.DryRun && i.Admin == "" {
+	if !i.DryRun && i.Remote.Admin == "" {
 		return cli.UsageErrorf("specify the node with --admin URL, or use --dry-run to check the file without a node")
 	}
 	request, err := i.ReadFile(ctx, p)
@@ -65,7 +65,7 @@ func (i *InstitutionsImport) Run(ctx context.Context, p *cli.Program) error {
 	if i.Compare {
 		return p.Print("nothing was changed (--compare) / 仅比对，未做更改\n")
 	}
-	switch _, err = i.RetryPost(ctx, p, institutionsPath, request); {
+	switch _, err = i.Remote.RetryPost(ctx, p, institutionsPath, request); {
 	case errors.Is(err, cli.ErrWaits):
 		return errors.Join(err, printRunAgain(p))
 	case errors.Is(err, cli.ErrRejected):
@@ -78,7 +78,7 @@ func (i *InstitutionsImport) Run(ctx context.Context, p *cli.Program) error {
 
 // preview prints what the import would change. It fails if an institution would still be paid after its removal.
 func (i *InstitutionsImport) preview(ctx context.Context, p *cli.Program, request admin.InstitutionImport) error {
-	answer, err := i.RetryPost(ctx, p, institutionsPath+"/check", request)
+	answer, err := i.Remote.RetryPost(ctx, p, institutionsPath+"/check", request)
 	if err != nil {
 		return err
 	}
@@ -177,7 +177,7 @@ func (l *institutionsList) Run(ctx context.Context, p *cli.Program) error {
 	path := institutionsPath + "?" +
 		url.Values{"contains": {l.Contains}, "after": {l.After}, "limit": {strconv.Itoa(l.Limit)}}.Encode()
 	if l.WantsJSON() {
-		return l.CopyAnswer(ctx, p, path)
+		return l.Remote.CopyAnswer(ctx, p, path)
 	}
 	page, err := cli.GetAnswer[admin.Institutions](ctx, p, l.Remote, path)
 	if err != nil {
@@ -201,7 +201,7 @@ type institutionsShow struct {
 func (s *institutionsShow) Run(ctx context.Context, p *cli.Program) error {
 	path := institutionsPath + "/" + url.PathEscape(s.Code)
 	if s.WantsJSON() {
-		return s.CopyAnswer(ctx, p, path)
+		return s.Remote.CopyAnswer(ctx, p, path)
 	}
 	e, err := cli.GetAnswer[admin.InstitutionEntry](ctx, p, s.Remote, path)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 )
 
 type peopleEvent struct {
-	cli.Remote
+	cli.RemoteFlags
 	cli.ReasonFlag
 
 	Kind        string `arg:"" help:"moved_out, died, new_number, new_name, moved_back or death_withdrawn."`
@@ -32,14 +32,14 @@ type peopleEvent struct {
 
 // Run submits one event.
 func (e *peopleEvent) Run(ctx context.Context, p *cli.Program) error {
-	return sendLifeEvents(ctx, p, e.WithReason(e.Reason), []lifeevent.Row{{Event: admin.LifeEvent{
+	return sendLifeEvents(ctx, p, e.Remote.WithReason(e.Reason), []lifeevent.Row{{Event: admin.LifeEvent{
 		Number: e.Number, Kind: e.Kind, IDType: e.IDType, IDNumber: e.IDNumber, Name: e.Name,
 		NewIDType: e.NewIDType, NewIDNumber: e.NewIDNumber, NewName: e.NewName,
 	}}})
 }
 
 type peopleEvents struct {
-	cli.Remote
+	cli.RemoteFlags
 	cli.ReasonFlag
 	FileChoice
 
@@ -55,7 +55,7 @@ func (e *peopleEvents) IsOffline() bool { return e.DryRun }
 
 // Run reads the whole file first, and sends nothing if one row is invalid.
 func (e *peopleEvents) Run(ctx context.Context, p *cli.Program) error {
-	if !e.DryRun && e.Admin == "" {
+	if !e.DryRun && e.Remote.Admin == "" {
 		return cli.UsageErrorf("specify the node with --admin URL, or use --dry-run to check the file without a node")
 	}
 	var rows []lifeevent.Row
@@ -86,7 +86,7 @@ func (e *peopleEvents) Run(ctx context.Context, p *cli.Program) error {
 	if err = p.Print("%s", text); err != nil {
 		return err
 	}
-	return sendLifeEvents(ctx, p, e.WithReason(e.Reason), rows)
+	return sendLifeEvents(ctx, p, e.Remote.WithReason(e.Reason), rows)
 }
 
 func sendLifeEvents(ctx context.Context, p *cli.Program, to cli.Remote, rows []lifeevent.Row) error {

@@ -36,7 +36,7 @@ var (
 )
 
 type peopleImport struct {
-	cli.Remote
+	cli.RemoteFlags
 	FileChoice
 
 	File   string `arg:"" help:"CSV, TSV, XLSX or XLS file."`
@@ -57,7 +57,7 @@ func (i *peopleImport) Run(ctx context.Context, p *cli.Program) error {
 	if !i.DryRun && i.Correct == (i.Reason == "") {
 		return cli.UsageErrorf("--correct and --reason require each other / --correct 须与 --reason 同用")
 	}
-	if !i.IsOffline() && i.Admin == "" {
+	if !i.IsOffline() && i.Remote.Admin == "" {
 		return cli.UsageErrorf("specify the node with --admin URL, or use --dry-run to check the file without a node")
 	}
 	file := peoplefile.File{Path: i.File, Scheme: i.Scheme, Status: i.Status}
@@ -261,7 +261,7 @@ func (i *peopleImport) importPeople(ctx context.Context, p *cli.Program, file pe
 // requestImport returns the path that imports the list, or ErrWaits if a second operator must approve it first.
 func (i *peopleImport) requestImport(ctx context.Context, p *cli.Program, parts []admin.PeoplePart) (string, error) {
 	const path = "/admin/v1/people"
-	answer, err := i.RetryPost(ctx, p, admin.PeopleImportsPath, admin.PeopleImport{Parts: parts})
+	answer, err := i.Remote.RetryPost(ctx, p, admin.PeopleImportsPath, admin.PeopleImport{Parts: parts})
 	if err != nil {
 		return "", err
 	}

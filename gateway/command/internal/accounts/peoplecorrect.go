@@ -37,7 +37,7 @@ func (i *peopleImport) correctOpenings(ctx context.Context, p *cli.Program, c *p
 		for _, o := range part {
 			call.List = append(call.List, o.OpeningCorrection)
 		}
-		_, err = i.WithReason(i.Reason).DoJSON(ctx, p, http.MethodPost, admin.OpeningsPath, call)
+		_, err = i.Remote.WithReason(i.Reason).DoJSON(ctx, p, http.MethodPost, admin.OpeningsPath, call)
 		if err != nil && !errors.Is(err, cli.ErrWaits) {
 			return err
 		}

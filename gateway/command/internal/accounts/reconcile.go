@@ -25,7 +25,7 @@ type ReconcileCommands struct {
 const reconcilePath = "/admin/v1/reconcile"
 
 type dayChoice struct {
-	cli.Remote
+	cli.RemoteFlags
 	cli.OutputFlag
 	Peer string `placeholder:"CODE" help:"Peer region, or core for the core system. Default: all."`
 	Day  string `placeholder:"DAY" help:"YYYY-MM-DD, today or yesterday. run and close default to yesterday."`
@@ -54,7 +54,7 @@ func (c *dayChoice) callPeers(ctx context.Context, p *cli.Program, method, verb 
 func (c *dayChoice) callPeer(ctx context.Context, p *cli.Program, peer string, q cli.Call) error {
 	ctx, cancel := context.WithTimeout(ctx, reconcile.CoreRunMax+cli.AdminTimeout)
 	defer cancel()
-	response, err := c.StartCall(ctx, q) //nolint:bodyclose // ReadBody closes it
+	response, err := c.Remote.StartCall(ctx, q) //nolint:bodyclose // ReadBody closes it
 	if err != nil {
 		return err
 	}
@@ -167,7 +167,7 @@ func (c *reconcileShow) Run(ctx context.Context, p *cli.Program) error {
 }
 
 type reconcileExplain struct {
-	cli.Remote
+	cli.RemoteFlags
 	cli.OutputFlag
 	Peer string `required:"" placeholder:"CODE" help:"Peer region."`
 	ID   string `arg:"" help:"Movement ID, from reconcile run or show."`
@@ -198,7 +198,7 @@ func (c *reconcileExplain) Run(ctx context.Context, p *cli.Program) error {
 }
 
 type reconcileAccept struct {
-	cli.Remote
+	cli.RemoteFlags
 	Peer string   `required:"" placeholder:"CODE" help:"Peer region."`
 	IDs  []string `arg:"" name:"id" help:"Movement IDs, from reconcile run or show."`
 }
@@ -206,7 +206,7 @@ type reconcileAccept struct {
 // Run proposes the act.
 func (c *reconcileAccept) Run(ctx context.Context, p *cli.Program) error {
 	path := reconcilePath + "/" + url.PathEscape(c.Peer) + "/accept"
-	if _, err := c.DoJSON(ctx, p, http.MethodPost, path, admin.DayAcceptance{IDs: c.IDs}); err != nil {
+	if _, err := c.Remote.DoJSON(ctx, p, http.MethodPost, path, admin.DayAcceptance{IDs: c.IDs}); err != nil {
 		return err
 	}
 	return p.Print("%s: the peer's version was accepted, and no account was changed\n", c.Peer)

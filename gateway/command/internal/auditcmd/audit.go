@@ -27,6 +27,7 @@ import (
 	"gongji/gateway/internal/audit/auditwriter"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/gateway/trust"
 )
 
 // AuditCommands are the commands of gateway audit.
@@ -52,14 +53,14 @@ const printedMax = 200_000
 
 // Run writes the export. Only a file of all lines can be verified: a selection has gaps in its chain.
 func (e *auditExport) Run(ctx context.Context, p *cli.Program) error {
-	e.Remote = e.WithReason(e.Reason)
+	e.Remote = e.Remote.WithReason(e.Reason)
 	switch {
 	case e.Out == "":
 		return e.printSelection(ctx, p)
 	case e.Day+e.Person+e.Payment != "":
 		return cli.WriteExport(e.Out, func(file io.Writer) error { return e.writeSelection(ctx, p, file) })
 	}
-	summary, err := e.Download(ctx, p, "/admin/v1/audit/log?from="+strconv.FormatUint(e.From, 10), e.Out)
+	summary, err := e.Remote.Download(ctx, p, "/admin/v1/audit/log?from="+strconv.FormatUint(e.From, 10), e.Out)
 	var first uint64
 	if _, _ = fmt.Sscanf(summary, "lines %d", &first); err == nil && first > e.From {
 		p.Warn("lines up to %d are archived and were left out: read the archive folder with gateway audit "+
@@ -286,7 +287,7 @@ func checkSignature(directories []*federation.Directory, c *auditlog.Checkpoint)
 	for _, d := range directories {
 		key, ok := d.Key(federation.Region(c.Region), c.KeyID)
 		if ok && key.Use == federation.UseSign && key.ValidAt(c.At) &&
-			cli.NewChecker().Verify(key.Public, c.Message(), c.Signature) == nil {
+			trust.NewChecker().Verify(key.Public, c.Message(), c.Signature) == nil {
 			return nil
 		}
 	}

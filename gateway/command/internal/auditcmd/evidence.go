@@ -15,6 +15,7 @@ import (
 	"gongji/gateway/internal/audit/evidence"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/gateway/trust"
 	"gongji/gateway/usage"
 )
 
@@ -36,7 +37,7 @@ func (f trustFlags) readDirectories(refused error) ([]*federation.Directory, err
 	if err != nil {
 		return nil, cli.UsageErrorf("%w", err)
 	}
-	files, history := make([][]byte, len(f.Directory)), federation.NewRootHistory(cli.NewChecker(), roots)
+	files, history := make([][]byte, len(f.Directory)), federation.NewRootHistory(trust.NewChecker(), roots)
 	for i, path := range f.Directory {
 		data, err := textfile.ReadInput(path, federation.DirectoryMax)
 		if err != nil {
@@ -169,7 +170,7 @@ func (e *verifyBundle) Run(p *cli.Program) error {
 
 // newVerifier makes the verifier that the flags describe.
 func (e *verifyBundle) newVerifier() (*evidence.Verifier, error) {
-	v := &evidence.Verifier{Sealer: cli.NewChecker(), Platforms: map[string][]byte{}}
+	v := &evidence.Verifier{Sealer: trust.NewChecker(), Platforms: map[string][]byte{}}
 	var err error
 	if v.Directories, err = e.trustedDirectories(); err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/gateway/trust"
 )
 
 const sealMax = 1 << 16 // bytes
@@ -28,7 +29,7 @@ func (a *verifyArchive) Run(p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	v := &archive.EvidenceVerifier{Sealer: cli.NewChecker(), Directories: dirs}
+	v := &archive.EvidenceVerifier{Sealer: trust.NewChecker(), Directories: dirs}
 	root, err := os.OpenRoot(a.Dir)
 	if err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/trust"
 )
 
 // RetentionCommands are the commands of gateway retention.
@@ -48,7 +49,7 @@ type retentionDelete struct{ cli.RemoteAct }
 // Run proposes the order.
 func (r *retentionDelete) Run(ctx context.Context, p *cli.Program) error {
 	return r.PostAct(ctx, p, admin.RetentionPath+"/delete", nil,
-		p.Out.Text("已下达删除指令，进度见 / the deletion is ordered. For its progress, run: gateway retention status ")+r.NodeFlag())
+		p.Out.Text("已下达删除指令，进度见 / the deletion is ordered. For its progress, run: gateway retention status ")+r.Remote.NodeFlag())
 }
 
 type retentionStatus struct{ cli.RemoteList }
@@ -131,7 +132,7 @@ func checkAuditDeletion(
 	err = cli.Errorf("%w: it belongs to another region / 属于其他统筹区", archive.ErrDeletion)
 	for _, d := range directories {
 		if o.Region == r.Region && err != nil {
-			err = o.Verify(cli.NewChecker(), d)
+			err = o.Verify(trust.NewChecker(), d)
 		}
 	}
 	if err = cmp.Or(err, o.Audit.CheckStart(r.First, hex.EncodeToString(r.Before[:]))); err != nil {

@@ -34,7 +34,7 @@ type DirectoryCommands struct {
 	Pause       dirPause       `cmd:"" help:"Pause a region. New holds are blocked, and other work continues."`
 	Resume      dirResume      `cmd:"" help:"Open a pilot region, or reopen a paused one."`
 	CloseRegion dirClose       `cmd:"" help:"Close a region. New holds are blocked, and other work continues."`
-	SetProtocol dirSetProtocol `cmd:"" help:"Change regions to inboxes, or back to pair topics."`
+	SetProtocol dirSetProtocol `cmd:"" help:"Give inboxes to regions that have none."`
 	Alias       dirAlias       `cmd:"" help:"Change a region's codes, subject, clearing role or bank account."`
 	Contact     dirContact     `cmd:"" help:"Set or remove a region's duty contact."`
 	OpenPair    dirOpenPair    `cmd:"" help:"Allow payments between two regions."`

@@ -10,7 +10,6 @@ import (
 	"gongji/federation"
 	"gongji/federation/root"
 	"gongji/gateway/command/internal/cli"
-	"gongji/gateway/command/internal/kafkacmd"
 	trusted "gongji/gateway/trust"
 )
 
@@ -18,7 +17,7 @@ type dirSetProtocol struct {
 	draftFile
 
 	Regions  []string `arg:"" name:"region" help:"Region codes, separated by spaces or commas."`
-	Protocol uint16   `required:"" help:"5: the region reads an inbox. 1: it uses pair topics."`
+	Protocol uint16   `default:"5" help:"Only 5, with which a region reads an inbox."`
 }
 
 // Run changes the protocol of all regions or of none.
@@ -54,23 +53,12 @@ func (c *dirPrunePairs) Run(p *cli.Program) error {
 			return cli.RefuseWith("specify version %d with --previous", "请用 --previous 指定第 %d 版", d.Version-1)
 		}
 		if root.PrunePairs(d, previous) > 0 {
-			return warnOfEarlyPruning(p, previous)
+			return nil
 		}
 		return p.Print("no entry can be removed: it must have begun and have no last day, and both members must be open " +
 			"and have an inbox in the published version / 没有可移除的条目：条目须已生效且无最后一日，" +
 			"双方须为开通状态，并在已发布的版本中使用收件箱\n")
 	})
-}
-
-func warnOfEarlyPruning(p *cli.Program, previous federation.DirectoryData) error {
-	end := previous.Issued.Add(kafkacmd.ChangeoverWait)
-	if !p.Now().Before(end) {
-		return nil
-	}
-	return p.Print("warning: version %d is less than a day old. If it changed regions to inboxes, do not publish this "+
-		"draft before %s Beijing time: the regions read their pair topics for one day, and the entries protect these "+
-		"topics from deletion / 警告：第 %[1]d 版签发不满一天。如该版将统筹区改为收件箱，请勿在北京时间 %[2]s 之前发布本草稿："+
-		"各统筹区还要读取专用主题一天，开通对条目可防止这些主题被删除\n", previous.Version, cli.BeijingTime(end))
 }
 
 type dirPruneKeys struct{ draftFile }

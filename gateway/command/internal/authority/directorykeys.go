@@ -4,11 +4,13 @@ package authority
 // public keys.
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 
 	"gongji/crypto"
 	"gongji/federation"
+	"gongji/federation/root"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/keycmd"
 )
@@ -37,13 +39,13 @@ type dirOffer struct {
 	Name     string   `required:"" help:"Region name."`
 	Alias    []string `help:"Other codes or names of the pooling region."`
 	Days     int      `default:"730" help:"Validity of the keys in days."`
-	Protocol uint16   `default:"1" help:"The default, 1, gives the region no inbox, only pair topics. 5 gives it one."`
+	Protocol uint16   `default:"5" help:"Only 5, with which a region reads an inbox."`
 }
 
 // Run prints the public halves of all signing and decryption keys in the ring.
 func (c *dirOffer) Run(p *cli.Program) error {
 	end, err := p.DaysFromNow(c.Days, 10*cli.YearDays)
-	if err != nil {
+	if err = cmp.Or(err, root.CheckProtocol(c.Protocol)); err != nil {
 		return err
 	}
 	m := federation.Member{

@@ -21,10 +21,11 @@ import (
 	"gongji/gateway/command/internal/keycmd"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/support/textfile"
+	trusted "gongji/gateway/trust"
 )
 
 // ReadSignedBy reads a directory that the roots have signed.
-func ReadSignedBy(s cli.SignatureChecker, roots federation.Roots, path string) (*federation.Directory, error) {
+func ReadSignedBy(s trusted.SignatureChecker, roots federation.Roots, path string) (*federation.Directory, error) {
 	return cli.ParseFile(path, federation.DirectoryMax, func(signed []byte) (*federation.Directory, error) {
 		return federation.ReadDirectory(s, roots, signed, nil)
 	})
@@ -57,7 +58,7 @@ func (c *dirSign) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	s := cli.NewChecker()
+	s := trusted.NewChecker()
 	d, err := federation.LoadDirectory(s.Hash, envelope)
 	if err != nil {
 		return cli.Errorf("%s: %w", c.File, err)
@@ -94,7 +95,7 @@ func (c *dirSign) Run(ctx context.Context, p *cli.Program) error {
 func (c *dirSign) signVersion(
 	p *cli.Program, sets []federation.Roots, envelope []byte, sign federation.SignFunc,
 ) error {
-	s := cli.NewChecker()
+	s := trusted.NewChecker()
 	signed, err := federation.CountersignDirectory(s.Hash, envelope, sign)
 	if err != nil {
 		return err
@@ -159,7 +160,7 @@ func (c *dirSign) readEnvelope() ([]byte, error) {
 
 // checkPrevious checks that the directory can be published once it is signed, and returns the previous version.
 func (c *dirSign) checkPrevious(
-	s cli.SignatureChecker, roots federation.Roots, d *federation.Directory, now time.Time,
+	s trusted.SignatureChecker, roots federation.Roots, d *federation.Directory, now time.Time,
 ) (federation.DirectoryData, error) {
 	if d.Expired(now) {
 		return federation.DirectoryData{}, cli.Errorf("%s has expired: run gateway directory renew", c.File)
@@ -277,7 +278,7 @@ func (c *dirVerify) Run(p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	s := cli.NewChecker()
+	s := trusted.NewChecker()
 	var previous *federation.Directory
 	var before federation.DirectoryData
 	if c.Previous != "" {
@@ -322,7 +323,7 @@ func (c *dirPublish) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	s := cli.NewChecker()
+	s := trusted.NewChecker()
 	d, err := federation.ParseDirectory(s, roots, signed, nil, p.Now())
 	if err != nil {
 		return cli.Errorf("failed to publish %s: %w", c.File, err)
@@ -371,7 +372,7 @@ func (c *dirPublish) publishTo(
 // findPrevious returns the newest directory that is known: from the file that --previous names, the topic, or the file
 // to be written.
 func (c *dirPublish) findPrevious(
-	ctx context.Context, s cli.SignatureChecker, roots federation.Roots, board federation.Board, d *federation.Directory,
+	ctx context.Context, s trusted.SignatureChecker, roots federation.Roots, board federation.Board, d *federation.Directory,
 ) (*federation.Directory, error) {
 	var newest *federation.Directory
 	take := func(o *federation.Directory) {

@@ -33,7 +33,6 @@ type officeAdmit struct {
 	Region      []string `placeholder:"CODE" help:"Without invitations: the regions that you verified, in the same order."`
 	With        []string `placeholder:"CODE" help:"Open pairs with these members from today. all: every open member."`
 	Pilot       bool     `help:"Add the regions as pilots, not as open."`
-	Protocol    uint16   `help:"5: inbox. 1: pair topics. Default: 5 if region and federation allow it."`
 
 	sharedAccountFlag
 	loginFlags
@@ -62,9 +61,6 @@ func (c *officeAdmit) checkFlags() error {
 			return cli.UsageErrorf("--region and --fingerprint must list one value for each request " +
 				"/ 每份申请须在 --region 或 --fingerprint 中对应一个值")
 		}
-	}
-	if c.Protocol > federation.ProtocolInbox {
-		return cli.UsageErrorf("--protocol must be between 1 and %d / --protocol 应在 1 至 %[1]d 之间", federation.ProtocolInbox)
 	}
 	return cmp.Or(c.check(len(c.Requests)), c.requireOffice())
 }
@@ -270,25 +266,12 @@ func (c *officeAdmit) addMember(d *federation.DirectoryData, m federation.Member
 	if m.State = federation.MemberOpen; c.Pilot {
 		m.State = federation.MemberPilot
 	}
-	m.Protocol, m.Keys = c.chooseProtocol(d, m.Protocol), slices.Clone(m.Keys)
+	m.Keys = slices.Clone(m.Keys)
 	err := root.AddRegion(d, m)
 	for i := 0; i < len(m.Keys) && err == nil; i++ {
 		err = limitKeyValidity(d, m.Code, m.Keys[i].ID, m.Keys[i].Certificate)
 	}
 	return err
-}
-
-// chooseProtocol returns the protocol of a new member. offered is the highest one that its release supports.
-func (c *officeAdmit) chooseProtocol(d *federation.DirectoryData, offered uint16) uint16 {
-	switch {
-	case c.Protocol != 0:
-		return c.Protocol
-	case offered < federation.ProtocolInbox:
-		return offered
-	case d.Version == 1 || slices.ContainsFunc(d.Members, federation.Member.HasInbox):
-		return federation.ProtocolInbox
-	}
-	return 1
 }
 
 // openPairs opens the pairs that --with asks for, and no others.

@@ -28,6 +28,9 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/support/textfile"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // admissionsName is the folder with an admissionRecord for each invitation that was used.
@@ -238,7 +241,8 @@ func (f *loginFlags) chooseLogin(a *papers.Admission, seal []byte) (string, erro
 		if err != nil {
 			return "", err
 		}
-		if password = string(bytes.TrimRight(bytes.TrimPrefix(text, []byte("\ufeff")), "\r\n")); password == "" {
+		text, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), text) // It replaces what it cannot decode.
+		if password = string(bytes.TrimRight(text, "\r\n")); password == "" {
 			return "", cli.RefuseWith("%s is empty: write the password into it", "%s 为空：请写入密码", f.RegionPasswordFile)
 		}
 	case f.Make && f.User != "" && a.User == "":
@@ -258,9 +262,9 @@ func (f *loginFlags) chooseLogin(a *papers.Admission, seal []byte) (string, erro
 
 // provide creates what a region needs at the brokers, or prints it.
 func (f *loginFlags) provide(
-	ctx context.Context, p *cli.Program, a *applicant, login papers.Admission, password string, lanes []federation.Lane,
+	ctx context.Context, p *cli.Program, a *applicant, login papers.Admission, password string,
 ) error {
-	needs := kafkabus.NeedsOf(a.member.Code, lanes, "User:"+login.User, f.Replicas)
+	needs := kafkabus.NeedsOf(a.member.Code, "User:"+login.User, f.Replicas)
 	switch {
 	case !f.Make && f.RegionPasswordFile != "":
 		return errors.Join(p.PrintPair("# Create the Kafka user %s (%s) with this password, and then run:",
@@ -307,7 +311,7 @@ func (c *officeAdmit) storeAdmission(
 	body.Region, body.Request = a.csr.Region, a.fingerprint
 	password, err := c.chooseLogin(&body, a.csr.Seal)
 	if err == nil {
-		err = c.provide(ctx, p, a, body, password, planned.Routes(a.member.Code))
+		err = c.provide(ctx, p, a, body, password)
 	}
 	if err != nil {
 		return err

@@ -18,6 +18,7 @@ import (
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/kafkacmd"
 	"gongji/gateway/command/internal/mail"
+	trusted "gongji/gateway/trust"
 )
 
 type officePublish struct {
@@ -75,7 +76,7 @@ func (c *officePublish) finish(p *cli.Program, roots federation.Roots, isNew boo
 	if err != nil {
 		return err
 	}
-	roots = d.RootChain().Current(cli.NewChecker(), roots)
+	roots = d.RootChain().Current(trusted.NewChecker(), roots)
 	if err = c.writePublishedRoots(roots); err == nil && len(d.RootChain()) > 0 {
 		err = cli.ReplaceFile(c.Path(mail.RootsName), encodeRoots(roots), cli.PublicMode)
 	}
@@ -152,7 +153,7 @@ func (c *officePublish) checkDraft(p *cli.Program, roots federation.Roots) error
 		return nil
 	}
 	before, after := r.live.Data(), d.Data()
-	if err = root.CheckRoots(cli.NewChecker(), roots, &before, &after); err != nil {
+	if err = root.CheckRoots(trusted.NewChecker(), roots, &before, &after); err != nil {
 		return err
 	}
 	if err = r.rehearse(after); err != nil {

@@ -19,6 +19,7 @@ import (
 	"gongji/gateway/command/internal/mail"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/formats/papers"
+	trusted "gongji/gateway/trust"
 )
 
 func encodeRoots(roots federation.Roots) []byte {
@@ -74,7 +75,7 @@ func (o OfficeFolder) readRoots() (federation.Roots, error) {
 	if err != nil || o.PreviousFile() == "" {
 		return roots, err
 	}
-	s := cli.NewChecker()
+	s := trusted.NewChecker()
 	d, err := cli.ReadDirectory(o.PreviousFile())
 	if err != nil {
 		return roots, err
@@ -143,7 +144,7 @@ func (c *officeRoots) Run(p *cli.Program) error {
 	err = c.draft().changeDraft(p, func(draft *federation.DirectoryData) error {
 		failed := root.ChangeRoots(draft, chain, current, next)
 		stored, _ := draft.RootChain()
-		waiting = root.AwaitedSigners(cli.NewChecker(), stored)
+		waiting = root.AwaitedSigners(trusted.NewChecker(), stored)
 		return failed
 	})
 	if err != nil {
@@ -217,7 +218,7 @@ func (c *dirSign) signSuccession(p *cli.Program, sign federation.SignFunc) ([]by
 	if err != nil {
 		return nil, err
 	}
-	s := cli.NewChecker()
+	s := trusted.NewChecker()
 	chain, _ := d.RootChain() // SignSuccession has written it
 	i := len(chain) - 1
 	if !slices.Contains(slices.Concat(chain.Signers(s, i, chain[i-1].Roots), chain.Signers(s, i, chain[i].Roots)), c.Key) {
@@ -238,7 +239,7 @@ func (c *dirSign) signSuccession(p *cli.Program, sign federation.SignFunc) ([]by
 
 // findMissing returns how many more keys of a set must sign a directory, and which can.
 func findMissing(set federation.Roots, signed []byte) (int, string) {
-	good, _ := federation.DirectorySigners(cli.NewChecker(), set, signed) // none if the file is malformed
+	good, _ := federation.DirectorySigners(trusted.NewChecker(), set, signed) // none if the file is malformed
 	return set.Threshold - len(good), root.ListOthers(set, good)
 }
 

@@ -113,7 +113,7 @@ func (c *officeStatus) reportDraft(out *officeReport, r *renewals, roots federat
 	if err = r.printChanges(out.p, before, d.Data()); err != nil {
 		return err
 	}
-	if waiting := root.AwaitedSigners(cli.NewChecker(), d.RootChain()); len(waiting) > 0 {
+	if waiting := root.AwaitedSigners(trusted.NewChecker(), d.RootChain()); len(waiting) > 0 {
 		return printLines(out.p, waiting)
 	}
 	return showMissingSigners(out.p, listRootSets(roots, d), d.Signed(), r.allFollowRoots())

@@ -177,8 +177,8 @@ func (a *automaticLogin) run(ctx context.Context, r Remote) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.failed == nil && time.Since(a.at) > time.Minute {
-		l := Login{Remote: r, LoginFactors: a.factors}
-		l.reason = ""
+		l := Login{RemoteFlags: RemoteFlags{r}, LoginFactors: a.factors}
+		l.Remote.reason = ""
 		if _, err := l.openSession(ctx, a.p); err != nil {
 			a.failed = WithStatus(ErrUsage, err) // callers do not retry after ErrUsage
 		}
@@ -189,14 +189,14 @@ func (a *automaticLogin) run(ctx context.Context, r Remote) error {
 
 // Login is the command gateway login.
 type Login struct {
-	Remote
+	RemoteFlags
 	LoginFactors
 }
 
 // Run logs in with the flags, or with the profile's factors.
 func (l *Login) Run(ctx context.Context, p *Program) error {
-	if l.LoginFactors == (LoginFactors{}) && l.profileLogin != nil {
-		l.LoginFactors = l.profileLogin.factors
+	if l.LoginFactors == (LoginFactors{}) && l.Remote.profileLogin != nil {
+		l.LoginFactors = l.Remote.profileLogin.factors
 	}
 	if l.Name == "" {
 		return UsageErrorf("specify --name, or a profile that has a name and a key / 请指定 --name，或使用含 name 和 key 的连接配置")
@@ -215,7 +215,7 @@ func (l *Login) Run(ctx context.Context, p *Program) error {
 
 // openSession signs the node's challenge, and keeps the token of the session.
 func (l *Login) openSession(ctx context.Context, p *Program) (admin.Session, error) {
-	l.profileLogin = nil
+	l.Remote.profileLogin = nil
 	own, word, err := l.OpenFactors(p, false)
 	if err != nil {
 		return admin.Session{}, err
@@ -224,7 +224,7 @@ func (l *Login) openSession(ctx context.Context, p *Program) (admin.Session, err
 	if err = errors.Join(err, own.Close()); err != nil {
 		return in, err
 	}
-	path, err := l.TokenFile()
+	path, err := l.Remote.TokenFile()
 	if err == nil {
 		err = os.MkdirAll(filepath.Dir(path), 0o700)
 	}
@@ -241,7 +241,7 @@ func (l *Login) requestSession(ctx context.Context, p *Program, own PersonalKeys
 	}
 	ctx, cancel := context.WithTimeout(ctx, AdminTimeout+leaderWait+signerTimeout)
 	defer cancel()
-	a, err := readResponse(l.tryNodes(ctx, func(at Remote) attempt { //nolint:bodyclose // ReadBody closes it
+	a, err := readResponse(l.Remote.tryNodes(ctx, func(at Remote) attempt { //nolint:bodyclose // ReadBody closes it
 		a := at.tryCall(ctx, Call{Method: http.MethodPost, Path: challengesPath})
 		if a.err != nil || a.response.StatusCode != http.StatusOK {
 			return a

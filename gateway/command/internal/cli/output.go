@@ -24,7 +24,7 @@ func (o OutputFlag) WantsJSON() bool { return o.Output == "json" }
 
 // RemoteList is a command that prints what one call answers.
 type RemoteList struct {
-	Remote
+	RemoteFlags
 	OutputFlag
 }
 
@@ -44,7 +44,7 @@ type ReasonFlag struct {
 
 // RemoteAct is a command that needs a reason.
 type RemoteAct struct {
-	Remote
+	RemoteFlags
 	OutputFlag
 
 	Reason string `required:"" placeholder:"TEXT" help:"Reason, for the audit log. Do not name an insured person."`
@@ -56,7 +56,7 @@ func (a *RemoteAct) PostAct(ctx context.Context, p *Program, path string, body a
 	if a.WantsJSON() {
 		forPeople = p.OnStderr()
 	}
-	data, err := a.WithReason(a.Reason).DoJSON(ctx, forPeople, http.MethodPost, path, body)
+	data, err := a.Remote.WithReason(a.Reason).DoJSON(ctx, forPeople, http.MethodPost, path, body)
 	switch {
 	case a.WantsJSON() && len(data) > 0:
 		return errors.Join(err, p.Print("%s", data))

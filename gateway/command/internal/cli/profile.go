@@ -60,7 +60,7 @@ func (c *Connection) Factors() LoginFactors {
 	return LoginFactors{c.Name, c.Key, c.KeyPassphraseFile, c.PassphraseFile, c.Certificate, c.Signer}
 }
 
-// RemoteCommand is a command that embeds Remote. Its methods are exported, because a command of another package
+// RemoteCommand is a command that embeds RemoteFlags. Its methods are exported, because a command of another package
 // could not override them otherwise.
 type RemoteCommand interface {
 	// ConnectionFlags returns the embedded flags.
@@ -83,11 +83,17 @@ type NodeCommand interface {
 	ChangesNode()
 }
 
+// RemoteFlags gives a command the flags of a Remote. The field has a name, because the compiler would otherwise
+// generate all methods of Remote again for each command.
+type RemoteFlags struct {
+	Remote Remote `embed:""`
+}
+
 // ConnectionFlags implements RemoteCommand.
-func (r *Remote) ConnectionFlags() *Remote { return r }
+func (f *RemoteFlags) ConnectionFlags() *Remote { return &f.Remote }
 
 // IsOffline implements RemoteCommand. A command that can run without a node overrides it.
-func (*Remote) IsOffline() bool { return false }
+func (*RemoteFlags) IsOffline() bool { return false }
 
 func isSameNode(a, b string) bool { return trimAddress(a) == trimAddress(b) }
 

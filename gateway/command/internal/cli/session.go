@@ -63,7 +63,7 @@ type Whoami struct{ RemoteList }
 // Run prints whose session it is.
 func (w *Whoami) Run(ctx context.Context, p *Program) error {
 	if w.WantsJSON() {
-		return w.CopyAnswer(ctx, p, "/admin/v1/whoami")
+		return w.Remote.CopyAnswer(ctx, p, "/admin/v1/whoami")
 	}
 	who, err := GetAnswer[admin.Caller](ctx, p, w.Remote, "/admin/v1/whoami")
 	if err != nil {

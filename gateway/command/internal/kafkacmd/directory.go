@@ -44,8 +44,8 @@ func FindDirectory(ctx context.Context, p *cli.Program, conf config.Config) Dire
 	var s DirectorySearch
 	// The copy is missing before the first start, and every start rewrites it, so an error needs no report.
 	inForce, _ := textfile.Read(directorywatch.CopyPath(conf.DataDir), federation.DirectoryMax)
-	roots = federation.NewRootHistory(cli.NewChecker(), roots, inForce).Current()
-	history := federation.NewRootHistory(cli.NewChecker(), roots, inForce)
+	roots = federation.NewRootHistory(trusted.NewChecker(), roots, inForce).Current()
+	history := federation.NewRootHistory(trusted.NewChecker(), roots, inForce)
 	var file, topic *federation.Directory
 	file, s.Rejected = cli.ParseFile(conf.Directory.File, federation.DirectoryMax,
 		func(signed []byte) (*federation.Directory, error) {
@@ -78,7 +78,7 @@ func readTopic(ctx context.Context, conf config.Config, roots federation.Roots) 
 	defer func() { _ = bus.Close() }() // it was only read
 	ctx, cancel := context.WithTimeout(ctx, topicTimeout)
 	defer cancel()
-	return root.Newest(ctx, bus, cli.NewChecker(), roots)
+	return root.Newest(ctx, bus, trusted.NewChecker(), roots)
 }
 
 // AcceptDirectory checks a correctly signed directory as a node does: order, expiry and certificates. present is the
@@ -108,7 +108,7 @@ func JudgeRoots(v cli.Voice, conf config.Config, d *federation.Directory) findin
 		return judgeThreshold(v, conf.NodeID, conf.Directory.Threshold, len(conf.Directory.Roots))
 	}
 	chain := d.RootChain()
-	if !chain.IsTrusted(cli.NewChecker(), roots) {
+	if !chain.IsTrusted(trusted.NewChecker(), roots) {
 		return finding.Warn("the root keys were replaced, and this node cannot follow", "根密钥已更换，但本节点无法跟随").
 			Show(conf.NodeID).Fix(
 			"Copy directory.threshold and directory.roots from the federation authority's roots.yaml, and restart the node.",

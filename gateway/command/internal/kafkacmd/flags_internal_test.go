@@ -14,7 +14,7 @@ import (
 	"gongji/federation"
 	"gongji/federation/kafkabus"
 	"gongji/federation/root"
-	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/trust"
 )
 
 // TestTopicIsReadAlthoughABrokerHangs: the broker that is asked first accepts connections, and never responds. That
@@ -40,7 +40,7 @@ func TestTopicIsReadAlthoughABrokerHangs(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = bus.Close() }()
-	if _, err = root.Newest(t.Context(), bus, cli.SignatureChecker{Suite: emm.New()}, federation.Roots{}); err != nil {
+	if _, err = root.Newest(t.Context(), bus, trust.SignatureChecker{Suite: emm.New()}, federation.Roots{}); err != nil {
 		t.Error(err)
 	}
 }

@@ -7,20 +7,16 @@ import (
 	"context"
 	"crypto/x509"
 	"encoding/pem"
-	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"gongji/federation"
 	"gongji/federation/kafkabus"
-	"gongji/federation/root"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/support/lists"
 	"gongji/gateway/internal/support/textfile"
 )
 
@@ -32,9 +28,6 @@ type Commands struct {
 
 // Timeout bounds the time for making topics and rights.
 const Timeout = 30 * time.Second
-
-// ChangeoverWait is how long regions keep reading their pair topics after they have changed to inboxes.
-const ChangeoverWait = 24 * time.Hour
 
 // needsFlags are the flags that gateway kafka needs and gateway office needs share.
 type needsFlags struct {
@@ -79,25 +72,21 @@ func createNeeds(ctx context.Context, p *cli.Program, needs kafkabus.Needs, bus 
 		return p.Print("%s: %d topics, %d to write, %d to read / 已就绪：主题 %[2]d 个，可写 %d 个，可读 %d 个\n", needs.Principal,
 			len(needs.Topics), len(needs.Write), len(needs.Read))
 	}
-	inbox := slices.IndexFunc(needs.Read, func(topic string) bool { return strings.HasPrefix(topic, needs.WritePrefix) })
-	return p.Print("%s: %d topics, reads the inbox %s, writes to all inboxes and %d pair topics / "+
-		"已就绪：主题 %[2]d 个，可读收件箱 %s，可写所有收件箱及 %d 个专用主题\n", needs.Principal, len(needs.Topics), needs.Read[inbox],
-		len(needs.Write))
+	return p.Print("%s: reads the inbox %s, and writes to all inboxes / 已就绪：可读收件箱 %[2]s，可写所有收件箱\n",
+		needs.Principal, needs.Read[len(needs.Read)-1])
 }
 
-// aheadFlags add the topics that the next version of the directory will need.
-type aheadFlags struct {
-	Inbox      bool     `help:"Include the inbox, although the directory does not list it yet."`
-	PairTopics []string `placeholder:"CODE" help:"Include the pair topics that are needed when these regions go back."`
+// inboxFlag is the first step of the change from pair topics, which regions of 0.6.0 may have.
+type inboxFlag struct {
+	Inbox bool `help:"Include the inbox, although the directory does not list it yet."`
 }
 
 type kafkaNeeds struct {
 	Config string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration of a running or stopped node."`
 	needsFlags
-	aheadFlags
+	inboxFlag
 
-	Obsolete bool `help:"Print the calls that delete pair topics that inboxes have replaced."`
-	Quota    *int `placeholder:"BYTES" help:"Produce quota with an inbox, in bytes a second. Default: 1 MiB. 0: none."`
+	Quota *int `placeholder:"BYTES" help:"Produce quota in bytes a second. Default: 1 MiB. 0: none."`
 
 	Replicas          int    `default:"3" help:"Number of replicas for each topic."`
 	AdminPasswordFile string `placeholder:"FILE" help:"File with the password of --admin-user."`
@@ -106,10 +95,6 @@ type kafkaNeeds struct {
 }
 
 func (c *kafkaNeeds) checkFlags() error {
-	if c.Obsolete && (c.Make || c.Inbox || len(c.PairTopics) > 0) {
-		return cli.UsageErrorf("--obsolete cannot be used with --make, --inbox or --pair-topics " +
-			"/ --obsolete 不能与 --make、--inbox 或 --pair-topics 同用")
-	}
 	if c.Quota != nil && *c.Quota != 0 && *c.Quota < federation.RecordMax {
 		return cli.UsageErrorf("--quota must be at least %d bytes, the size of the largest record, or 0 for no quota "+
 			"/ --quota 至少为 %[1]d 字节（最大一条记录的大小），0 表示不设配额", federation.RecordMax)
@@ -126,9 +111,6 @@ func (c *kafkaNeeds) Run(ctx context.Context, p *cli.Program) error {
 	if err = c.checkFlags(); err != nil {
 		return err
 	}
-	if c.Obsolete {
-		return printLeftovers(ctx, p, conf)
-	}
 	if err = c.resolve(conf.Kafka, c.Replicas, c.AdminPasswordFile); err != nil {
 		return err
 	}
@@ -138,18 +120,11 @@ func (c *kafkaNeeds) Run(ctx context.Context, p *cli.Program) error {
 			return err
 		}
 	}
-	found := FindDirectory(ctx, p, conf)
-	lanes, err := found.lanesOf(conf, c.aheadFlags)
-	if err != nil {
+	if _, err = FindDirectory(ctx, p, conf).listInboxes(conf, c.Inbox); err != nil {
 		return err
 	}
-	if found.TopicErr != nil {
-		p.Warn("%s cannot be read, and a newer directory may need more topics: run this command "+
-			"again when the topic is readable / 无法读取 %[1]s，更新的目录可能需要更多主题：请在可读取后重新执行 (%v)\n",
-			federation.DirectoryTopic, Explain(found.TopicErr, conf.Kafka.Brokers))
-	}
-	needs := kafkabus.NeedsOf(federation.Region(conf.Region), lanes, c.Principal, c.Replicas)
-	if c.Quota != nil && needs.WritePrefix != "" {
+	needs := kafkabus.NeedsOf(federation.Region(conf.Region), c.Principal, c.Replicas)
+	if c.Quota != nil {
 		needs.Quota = *c.Quota
 	}
 	if !c.Make {
@@ -160,29 +135,6 @@ func (c *kafkaNeeds) Run(ctx context.Context, p *cli.Program) error {
 		return err
 	}
 	return Explain(createNeeds(ctx, p, needs, bus), conf.Kafka.Brokers)
-}
-
-// printLeftovers uses only a directory that the node accepts, because it decides which topics are deleted.
-func printLeftovers(ctx context.Context, p *cli.Program, conf config.Config) error {
-	found := FindDirectory(ctx, p, conf)
-	if found.InForce == nil || found.TopicErr != nil {
-		return errors.Join(Explain(found.TopicErr, conf.Kafka.Brokers), found.Rejected,
-			cli.RefuseWith("the current directory cannot be read: run gateway check", "无法读取当前目录：请执行 gateway check"))
-	}
-	bus, err := OpenNodeBus(conf)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = bus.Close() }()
-	leftovers, err := bus.FindLeftovers(ctx, found.InForce, conf.Kafka.PairTopics, p.Now())
-	if err != nil {
-		return Explain(err, conf.Kafka.Brokers)
-	}
-	if len(leftovers.Obsolete) > 0 && p.Now().Sub(found.InForce.Issued()) < ChangeoverWait {
-		p.Warn("warning: the directory is less than a day old. Delete a pair's topics only after " +
-			"it has used inboxes for one day / 警告：目录签发不满一天。开通对使用收件箱满一天后，方可删除其专用主题\n")
-	}
-	return PrintScript(p, leftovers.Script(conf.Kafka.Brokers))
 }
 
 // OfficeNeeds takes the Kafka flags of gateway office publish. It needs no directory, so it can run before the first.
@@ -236,7 +188,7 @@ func (c *OfficeNeeds) Run(ctx context.Context, p *cli.Program) error {
 
 type kafkaCheck struct {
 	Config string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration of a running or stopped node."`
-	aheadFlags
+	inboxFlag
 }
 
 // Run checks Kafka with the login of the region.
@@ -245,7 +197,7 @@ func (c *kafkaCheck) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	lanes, err := FindDirectory(ctx, p, conf).lanesOf(conf, c.aheadFlags)
+	lanes, err := FindDirectory(ctx, p, conf).listInboxes(conf, c.Inbox)
 	if err != nil {
 		return err
 	}
@@ -280,50 +232,12 @@ func (c *kafkaCheck) Run(ctx context.Context, p *cli.Program) error {
 	if len(troubles) > 0 {
 		return p.Print("Kafka works for this region, but other regions lack their inboxes / 本区的 Kafka 配置正常，但其他统筹区缺少收件箱\n")
 	}
-	all := len(lanes)
-	pairs := len(slices.DeleteFunc(lanes, federation.Lane.IsInbox))
-	if pairs == all {
-		return p.Print("Kafka is healthy: %d lanes / Kafka 正常：通道 %[1]d 条\n", pairs)
-	}
-	return p.Print("Kafka is healthy: %d inboxes, %d lanes / Kafka 正常：收件箱 %[1]d 个，通道 %d 条\n", all-pairs, pairs)
+	return p.Print("Kafka is healthy: %d inboxes / Kafka 正常：收件箱 %[1]d 个\n", len(lanes))
 }
 
-// findReturningPeers returns the peers with which self needs pair topics after the regions in codes have lost their
-// inboxes. It applies the change that gateway directory set-protocol makes.
-func findReturningPeers(d *federation.Directory, self federation.Region, codes []string) ([]string, error) {
-	if len(codes) == 0 {
-		return nil, nil
-	}
-	next := root.Next(d, d.Issued(), time.Time{})
-	for i := range next.Members {
-		next.Members[i].Aliases = nil // the topics come first, and the authority can still name another clearing center
-	}
-	for _, code := range lists.Distinct(codes) {
-		switch m, member := d.Member(federation.Region(code)); {
-		case !member:
-			return nil, cli.UsageErrorf("--pair-topics: %q is not a member; check the code / %[1]q 不是成员，请核对代码", code)
-		case m.HasInbox():
-			if err := root.SetProtocol(&next, m.Code, 1); err != nil {
-				return nil, err
-			}
-		}
-	}
-	var peers []string
-	for _, pair := range next.Pairs {
-		a, b := string(pair.A), string(pair.B)
-		if pair.B == self {
-			a, b = b, a
-		}
-		if a == string(self) && (slices.Contains(codes, a) || slices.Contains(codes, b)) {
-			peers = append(peers, b)
-		}
-	}
-	return peers, nil
-}
-
-// lanesOf returns the lanes and inboxes that the region uses, and those that the flags add. Topics do not depend on
-// trust, so a directory that the node would reject is used if there is no other.
-func (s DirectorySearch) lanesOf(conf config.Config, ahead aheadFlags) ([]federation.Lane, error) {
+// listInboxes returns the inboxes that the region uses. With ahead, its own need not be in the directory yet. Topics do
+// not depend on trust, so a directory that the node would reject is used if there is no other.
+func (s DirectorySearch) listInboxes(conf config.Config, ahead bool) ([]federation.Lane, error) {
 	d := cmp.Or(s.InForce, s.Newest)
 	if d == nil {
 		var err error
@@ -332,20 +246,19 @@ func (s DirectorySearch) lanesOf(conf config.Config, ahead aheadFlags) ([]federa
 		}
 	}
 	self := federation.Region(conf.Region)
-	returning, err := findReturningPeers(d, self, ahead.PairTopics)
-	if err != nil {
-		return nil, err
+	switch _, isMember := d.Member(self); {
+	case d.HasInbox(self):
+		return d.Routes(self), nil
+	case ahead:
+		return []federation.Lane{federation.Inbox(self)}, nil
+	case isMember:
+		return nil, cli.RefuseWith("region %s has no inbox in version %d of the directory: add --inbox, and then ask the "+
+			"federation authority to run gateway directory set-protocol",
+			"统筹区 %s 在第 %d 版目录中没有收件箱：请加上 --inbox，然后请联盟办公室执行 gateway directory set-protocol",
+			conf.Region, d.Version())
 	}
-	lanes := kafkabus.RoutesOf(d, self, slices.Concat(conf.Kafka.PairTopics, returning))
-	if ahead.Inbox && !d.HasInbox(self) {
-		lanes = append(lanes, federation.Inbox(self))
-	}
-	if len(lanes) == 0 {
-		return nil, cli.RefuseWith("region %s has no pair in version %d of the directory: ask the federation authority to "+
-			"open one",
-			"统筹区 %s 在第 %d 版目录中未与任何统筹区互通：请联盟办公室开通", conf.Region, d.Version())
-	}
-	return lanes, nil
+	return nil, cli.RefuseWith("region %s is not in version %d of the directory: check the code, or add --inbox",
+		"统筹区 %s 不在第 %d 版目录中：请核对代码，或加上 --inbox", conf.Region, d.Version())
 }
 
 // OpenNodeBus returns a bus with a node's brokers and login. The caller closes it.

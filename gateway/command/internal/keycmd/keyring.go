@@ -39,7 +39,7 @@ type keyringList struct{ cli.RemoteList }
 // Run prints a line for each key.
 func (l *keyringList) Run(ctx context.Context, p *cli.Program) error {
 	if l.WantsJSON() {
-		return l.CopyAnswer(ctx, p, "/admin/v1/keyring")
+		return l.Remote.CopyAnswer(ctx, p, "/admin/v1/keyring")
 	}
 	all, err := cli.GetAnswer[admin.Keyring](ctx, p, l.Remote, "/admin/v1/keyring")
 	if err != nil {
@@ -62,7 +62,7 @@ type keyringNodes struct{ cli.RemoteList }
 // Run prints a line for each key that any node has.
 func (l *keyringNodes) Run(ctx context.Context, p *cli.Program) error {
 	if l.WantsJSON() {
-		return l.CopyAnswer(ctx, p, nodeKeysPath)
+		return l.Remote.CopyAnswer(ctx, p, nodeKeysPath)
 	}
 	all, err := cli.GetAnswer[admin.RegionKeys](ctx, p, l.Remote, nodeKeysPath)
 	if err != nil {
@@ -100,7 +100,7 @@ func listNodesWithout(all admin.RegionKeys, id string, public []byte) string {
 }
 
 type keyringDestroy struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	ID     string `arg:"" help:"Key ID. You must confirm it, because data encrypted with it is lost permanently."`
 	Reason string `required:"" help:"Reason, for the audit log and the key journals."`
@@ -114,7 +114,7 @@ func (d *keyringDestroy) Run(ctx context.Context, p *cli.Program) error {
 	if err := confirmID(p, d.ID); err != nil {
 		return err
 	}
-	_, err := d.DoJSON(ctx, p, http.MethodPost, "/admin/v1/keyring/"+url.PathEscape(d.ID)+"/destroy",
+	_, err := d.Remote.DoJSON(ctx, p, http.MethodPost, "/admin/v1/keyring/"+url.PathEscape(d.ID)+"/destroy",
 		admin.DestructionOrder{ID: d.ID, Reason: d.Reason})
 	return err
 }
@@ -124,7 +124,7 @@ type keyringDestructions struct{ cli.RemoteList }
 // Run prints a line for each key, and one for each node that has reported.
 func (d *keyringDestructions) Run(ctx context.Context, p *cli.Program) error {
 	if d.WantsJSON() {
-		return d.CopyAnswer(ctx, p, "/admin/v1/keyring/destroyed")
+		return d.Remote.CopyAnswer(ctx, p, "/admin/v1/keyring/destroyed")
 	}
 	all, err := cli.GetAnswer[admin.Destructions](ctx, p, d.Remote, "/admin/v1/keyring/destroyed")
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 )
 
 type keyringOffer struct {
-	cli.Remote
+	cli.RemoteFlags
 	KeeperFlags
 
 	Days int    `default:"730" help:"Validity of the keys in days."`

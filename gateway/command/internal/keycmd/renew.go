@@ -19,7 +19,7 @@ import (
 )
 
 type keysRenew struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	Reason string `xor:"step" required:"" placeholder:"TEXT" help:"Start a renewal, with this reason for the audit log."`
 	Out    string `xor:"step" required:"" placeholder:"FILE" help:"Write the request of the renewal that has started."`
@@ -31,7 +31,7 @@ const requestWait = 30 * time.Second
 // Run proposes a renewal, or fetches its request.
 func (c *keysRenew) Run(ctx context.Context, p *cli.Program) error {
 	if c.Out == "" {
-		_, err := c.WithReason(c.Reason).DoJSON(ctx, p, http.MethodPost, admin.RenewalPath, nil)
+		_, err := c.Remote.WithReason(c.Reason).DoJSON(ctx, p, http.MethodPost, admin.RenewalPath, nil)
 		if errors.Is(err, cli.ErrWaits) {
 			p.Warn("After the approval, run gateway keys renew --out FILE.\n")
 		}
@@ -72,7 +72,7 @@ func (c *keysRenew) fetchRequest(ctx context.Context, p *cli.Program) (admin.Ren
 }
 
 type keysVeto struct {
-	cli.Remote
+	cli.RemoteFlags
 	cli.ReasonFlag
 
 	IDs []string `arg:"" name:"key-id" help:"IDs of the keys, from gateway status."`
@@ -80,7 +80,7 @@ type keysVeto struct {
 
 // Run vetoes the keys.
 func (c *keysVeto) Run(ctx context.Context, p *cli.Program) error {
-	done, err := cli.FetchAnswer[admin.Veto](ctx, p, c.WithReason(c.Reason), http.MethodPost, admin.VetoPath,
+	done, err := cli.FetchAnswer[admin.Veto](ctx, p, c.Remote.WithReason(c.Reason), http.MethodPost, admin.VetoPath,
 		admin.Veto{Keys: c.IDs})
 	if err != nil {
 		return err

@@ -42,7 +42,7 @@ func callRotation(ctx context.Context, p *cli.Program, r cli.Remote, method, pat
 
 // rotationOrder has what the commands that change a rotation share.
 type rotationOrder struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	Operator string `help:"Your name. Only a node without operators needs it."`
 }

@@ -260,23 +260,15 @@ func RequireTwoOfficers(officers []wire.Enrollment) error {
 	return nil
 }
 
-func (c *Checker) checkPairTopics(peers []federation.Region) {
-	for _, code := range c.conf.Kafka.PairTopics {
-		if !slices.Contains(peers, federation.Region(code)) {
-			c.Report("kafka", finding.Warn("a code in kafka.pair_topics is not a peer in the directory",
-				"kafka.pair_topics 中的代码不是目录中的对端").Show(code).
-				Fix("Correct or remove the code.", "请更正或删除该代码。"))
-		}
-	}
-}
-
 // CheckKafka reports whether the node can use its topics.
 func (c *Checker) CheckKafka(ctx context.Context) {
 	self := federation.Region(c.conf.Region)
 	lanes := []federation.Lane{{}} // the topic of directories
 	if c.directory != nil {
-		lanes = append(lanes, kafkabus.RoutesOf(c.directory, self, c.conf.Kafka.PairTopics)...)
-		c.checkPairTopics(c.directory.Peers(self))
+		lanes = append(lanes, c.directory.Routes(self)...)
+		if lacking := c.directory.ListWithoutInbox(self); len(lacking) > 0 {
+			c.Report("kafka", fitness.JudgeInboxes(lacking))
+		}
 	}
 	var troubles kafkabus.Troubles
 	bus, err := kafkacmd.OpenNodeBus(c.conf)

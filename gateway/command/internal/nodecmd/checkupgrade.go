@@ -162,13 +162,13 @@ func (c *Checker) askNodes(ctx context.Context) []*nodeStatus {
 	var local Status
 	_, err := local.connectLocally(c.conf)
 	if err == nil {
-		_, err = local.ExchangeCall(ctx, cli.Call{Method: http.MethodGet, Path: "/healthz"})
+		_, err = local.Remote.ExchangeCall(ctx, cli.Call{Method: http.MethodGet, Path: "/healthz"})
 	}
 	if err != nil {
 		return nil
 	}
 	var first nodeStatus
-	data, err := local.DoJSON(ctx, c.p, http.MethodGet, statusPath+"&nodes=all", nil)
+	data, err := local.Remote.DoJSON(ctx, c.p, http.MethodGet, statusPath+"&nodes=all", nil)
 	if err == nil {
 		first, err = cli.ParseJSON[nodeStatus](data)
 	}

@@ -34,7 +34,7 @@ func (r *coreRepair) Run(ctx context.Context, p *cli.Program) error {
 	if r.WantsJSON() {
 		return r.PostAct(ctx, p, cli.CoreRepairPath, request, "")
 	}
-	data, err := r.WithReason(r.Reason).DoJSON(ctx, p, http.MethodPost, cli.CoreRepairPath, request)
+	data, err := r.Remote.WithReason(r.Reason).DoJSON(ctx, p, http.MethodPost, cli.CoreRepairPath, request)
 	var pending admin.PendingAct
 	if !errors.Is(err, cli.ErrWaits) || json.Unmarshal(data, &pending) != nil {
 		return err

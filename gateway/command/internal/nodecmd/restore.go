@@ -23,6 +23,7 @@ import (
 	"gongji/gateway/internal/cluster/setup"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/gateway/trust"
 )
 
 // backupChoice names one backup, and how far its log is read.
@@ -58,7 +59,7 @@ func (b backupChoice) readTrust(c config.Config) (*backups.Trust, error) {
 		return nil, err
 	}
 	t := &backups.Trust{
-		Region: c.Region, Roots: roots, Checker: cli.NewChecker(),
+		Region: c.Region, Roots: roots, Checker: trust.NewChecker(),
 		NeedsSignature: c.Backup.Target != "", AcceptsUnsigned: b.Unsigned,
 	}
 	// The node's own directories only add to what the target has, so they may be missing.

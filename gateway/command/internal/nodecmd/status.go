@@ -24,7 +24,7 @@ import (
 
 // Status is the command gateway status.
 type Status struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	Output string `short:"o" enum:"table,json,raw" default:"table" help:"table, json, or raw for the unchecked response."`
 
@@ -63,7 +63,7 @@ type statusPrinter struct {
 
 // Run prints the findings. The error is ErrRefused if one has failed.
 func (c *Status) Run(ctx context.Context, p *cli.Program) error {
-	if c.Config != "" || c.Admin == "" && c.IsNodeOptional() {
+	if c.Config != "" || c.Remote.Admin == "" && c.IsNodeOptional() {
 		return c.runLocally(ctx, p)
 	}
 	return c.query(ctx, p)
@@ -79,7 +79,7 @@ func (c *Status) query(ctx context.Context, p *cli.Program) error {
 	} else {
 		path += "&links=leader"
 	}
-	data, err := c.DoJSON(ctx, p, http.MethodGet, path, nil)
+	data, err := c.Remote.DoJSON(ctx, p, http.MethodGet, path, nil)
 	if err != nil && !raw && c.Output == "table" && errors.Is(err, cli.ErrRejected) {
 		return errors.Join(err, c.reportWithoutLogin(ctx, p))
 	}
@@ -92,17 +92,17 @@ func (c *Status) query(ctx context.Context, p *cli.Program) error {
 	first, err := cli.ParseJSON[nodeStatus](data)
 	if err != nil || first.Log.ID == "" {
 		return cli.RefuseWith("%s returned no status: set --admin to a node's listen.admin address",
-			"%s 未返回状态：请指定节点的 listen.admin", c.Admin)
+			"%s 未返回状态：请指定节点的 listen.admin", c.Remote.Admin)
 	}
 	if first.Health == nil {
 		return cli.RefuseWith("%s runs a release before 0.6.0: use the program of that release, or upgrade the node",
-			"%s 运行 0.6.0 之前的版本：请使用该版本的程序，或升级该节点", c.Address())
+			"%s 运行 0.6.0 之前的版本：请使用该版本的程序，或升级该节点", c.Remote.Address())
 	}
 	if c.Calendar {
 		return c.printCalendar(p, &first)
 	}
 	s := newStatusPrinter(p, &first, listAnswers(&first))
-	s.address, s.ignoreMoney = c.Address(), c.IgnoreMoney
+	s.address, s.ignoreMoney = c.Remote.Address(), c.IgnoreMoney
 	if c.Output == "json" { // judged as for people, for the exit status
 		shown := *s.best
 		shown.Health = &admin.Health{Kafka: first.Health.Kafka, Troubles: first.Health.Troubles, Ends: first.Health.Ends}
@@ -171,7 +171,7 @@ func listAnswers(first *nodeStatus) []*nodeStatus {
 }
 
 func (c *Status) fetchReadiness(ctx context.Context) *admin.Readiness {
-	a, err := c.ExchangeCall(ctx, cli.Call{Method: http.MethodGet, Path: "/readyz"})
+	a, err := c.Remote.ExchangeCall(ctx, cli.Call{Method: http.MethodGet, Path: "/readyz"})
 	state, unread := cli.ParseJSON[admin.Readiness](a.Body)
 	if err = cmp.Or(err, unread); err != nil {
 		state.Reasons = []string{err.Error()}

@@ -135,7 +135,7 @@ func (c *Status) writeBundle(ctx context.Context, p *cli.Program) error {
 	if !cli.IsMissing(c.Bundle) {
 		return cli.RefuseWith("%s exists: choose another file", "%s 已存在：请另选文件", c.Bundle)
 	}
-	data, err := c.DoJSON(ctx, p, http.MethodGet, "/admin/v1/bundle", nil)
+	data, err := c.Remote.DoJSON(ctx, p, http.MethodGet, "/admin/v1/bundle", nil)
 	if err != nil {
 		return err
 	}

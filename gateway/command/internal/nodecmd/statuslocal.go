@@ -41,7 +41,7 @@ func (*Status) IsNodeOptional() bool {
 
 // runLocally calls the node of a configuration with its observer token.
 func (c *Status) runLocally(ctx context.Context, p *cli.Program) error {
-	if c.Admin != "" || c.Profile != "" {
+	if c.Remote.Admin != "" || c.Remote.Profile != "" {
 		return cli.UsageErrorf("--config selects the node of this machine: omit --admin and --profile")
 	}
 	file := cmp.Or(c.Config, ConfigName)
@@ -54,7 +54,7 @@ func (c *Status) runLocally(ctx context.Context, p *cli.Program) error {
 	}
 	address, err := c.connectLocally(conf)
 	if err == nil {
-		_, err = c.ExchangeCall(ctx, cli.Call{Method: http.MethodGet, Path: "/healthz"})
+		_, err = c.Remote.ExchangeCall(ctx, cli.Call{Method: http.MethodGet, Path: "/healthz"})
 	}
 	if err != nil {
 		if network, ok := errors.AsType[*net.OpError](err); ok {
@@ -64,7 +64,7 @@ func (c *Status) runLocally(ctx context.Context, p *cli.Program) error {
 			Show(conf.NodeID+" "+address+": "+err.Error()).
 			Fix("Fix the findings below, start the node, and check its log.", "请处理下列问题，启动节点，并查看其日志。"))
 	}
-	if _, err = textfile.Read(c.Session, textfile.SmallMax); err != nil && !conf.Operators.None {
+	if _, err = textfile.Read(c.Remote.Session, textfile.SmallMax); err != nil && !conf.Operators.None {
 		if errors.Is(err, fs.ErrPermission) {
 			return cli.RefusedErrorf("%w: run this command as the node's user, or log in and use --admin", err)
 		}
@@ -105,7 +105,7 @@ func (c *Status) connectLocally(conf config.Config) (string, error) {
 	own, err := readListenerCertificate(conf.AdminTLS.CertFile)
 	self, _ := conf.Peer(conf.NodeID)
 	name, _, _ := net.SplitHostPort(self.Addr) // a host of many regions selects the node by this name
-	c.Admin = "https://" + address
+	c.Remote.Admin = "https://" + address
 	transport.TLSClientConfig = &tls.Config{
 		MinVersion: tls.VersionTLS13, ServerName: name,
 		InsecureSkipVerify: true, //nolint:gosec // the key is pinned below, so that an expired certificate can be reported

@@ -34,7 +34,7 @@ type actList struct{ cli.RemoteList }
 // Run prints a line for each act, and the summary of each one that waits.
 func (l *actList) Run(ctx context.Context, p *cli.Program) error {
 	if l.WantsJSON() {
-		return l.CopyAnswer(ctx, p, cli.ActsPath)
+		return l.Remote.CopyAnswer(ctx, p, cli.ActsPath)
 	}
 	all, err := cli.GetAnswer[admin.Acts](ctx, p, l.Remote, cli.ActsPath)
 	if err != nil {
@@ -52,7 +52,7 @@ func (l *actList) Run(ctx context.Context, p *cli.Program) error {
 }
 
 type actShow struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	ID     string `arg:"" help:"ID of the approval request."`
 	All    bool   `help:"List every item, not only the largest."`
@@ -61,7 +61,7 @@ type actShow struct {
 
 // Run prints the summary for people, and the node's document for scripts.
 func (s *actShow) Run(ctx context.Context, p *cli.Program) error {
-	data, err := s.DoJSON(ctx, p, http.MethodGet, cli.ActsPath+"/"+url.PathEscape(s.ID), nil)
+	data, err := s.Remote.DoJSON(ctx, p, http.MethodGet, cli.ActsPath+"/"+url.PathEscape(s.ID), nil)
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (s *actShow) Run(ctx context.Context, p *cli.Program) error {
 
 // actDecision approves or rejects an act. The digest proves that the operator decides on the content that was shown.
 type actDecision struct {
-	cli.Remote
+	cli.RemoteFlags
 	cli.ReasonFlag
 
 	ID     string `arg:"" help:"ID of the approval request."`
@@ -121,7 +121,7 @@ func (d *actDecision) Run(ctx context.Context, p *cli.Program, command *kong.Con
 			return err
 		}
 	}
-	a, err = cli.FetchAnswer[admin.Act](ctx, p, d.WithReason(d.Reason), http.MethodPost, path+"/"+command.Selected().Name,
+	a, err = cli.FetchAnswer[admin.Act](ctx, p, d.Remote.WithReason(d.Reason), http.MethodPost, path+"/"+command.Selected().Name,
 		admin.Decision{Digest: d.Digest})
 	if err != nil {
 		return err

@@ -27,7 +27,7 @@ func (l *alarmList) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	return printWork(p, l.OutputFlag, &work, l.NodeFlag())
+	return printWork(p, l.OutputFlag, &work, l.Remote.NodeFlag())
 }
 
 type alarmName struct {
@@ -47,7 +47,7 @@ type alarmShow struct {
 // Run prints the alarm.
 func (s *alarmShow) Run(ctx context.Context, p *cli.Program) error {
 	if s.WantsJSON() {
-		return s.CopyAnswer(ctx, p, s.path())
+		return s.Remote.CopyAnswer(ctx, p, s.path())
 	}
 	a, err := cli.GetAnswer[admin.Alarm](ctx, p, s.Remote, s.path())
 	if err != nil {
@@ -58,7 +58,7 @@ func (s *alarmShow) Run(ctx context.Context, p *cli.Program) error {
 		{p.Out.Text("发生 raised"), cli.BeijingTime(a.Raised)},
 	}
 	if a.Next != nil {
-		rows = append(rows, explainStep(p.Out, a.Next, s.NodeFlag())...)
+		rows = append(rows, explainStep(p.Out, a.Next, s.Remote.NodeFlag())...)
 	} else {
 		rows = append(rows, []string{p.Out.Text("原因 cause"), p.Out.SayBoth(a.Cause)},
 			[]string{p.Out.Text("已处理 resolved"), cli.BeijingTime(a.Resolved) + " " + a.By},

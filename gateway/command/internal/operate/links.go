@@ -23,14 +23,14 @@ type LinkCommands struct {
 
 // linkPeer names the other region of a link.
 type linkPeer struct {
-	cli.Remote
+	cli.RemoteFlags
 	cli.ReasonFlag
 
 	Peer string `arg:"" help:"Code of the peer region, such as 310000."`
 }
 
 func (l *linkPeer) changeLink(ctx context.Context, p *cli.Program, what, done string) error {
-	_, err := l.WithReason(l.Reason).DoJSON(ctx, p, http.MethodPost,
+	_, err := l.Remote.WithReason(l.Reason).DoJSON(ctx, p, http.MethodPost,
 		"/admin/v1/links/"+url.PathEscape(l.Peer)+"/"+what, nil)
 	if err != nil {
 		return err // ErrWaits if a second person must approve
@@ -69,7 +69,7 @@ type linkDifferences struct {
 // Run prints a line for each difference.
 func (l *linkDifferences) Run(ctx context.Context, p *cli.Program) error {
 	if l.WantsJSON() {
-		return l.CopyAnswer(ctx, p, "/admin/v1/links/"+url.PathEscape(l.Peer)+"/differences")
+		return l.Remote.CopyAnswer(ctx, p, "/admin/v1/links/"+url.PathEscape(l.Peer)+"/differences")
 	}
 	all, err := cli.GetAnswer[admin.Differences](ctx, p, l.Remote,
 		"/admin/v1/links/"+url.PathEscape(l.Peer)+"/differences")

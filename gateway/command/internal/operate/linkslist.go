@@ -24,7 +24,7 @@ type linkList struct {
 // Run prints one line for each link. Headings and the summary go to standard error, because scripts read the lines.
 func (l *linkList) Run(ctx context.Context, p *cli.Program) error {
 	if l.WantsJSON() && l.Search == "" && !l.Problems {
-		return l.CopyAnswer(ctx, p, "/admin/v1/links")
+		return l.Remote.CopyAnswer(ctx, p, "/admin/v1/links")
 	}
 	all, err := cli.GetAnswer[admin.Links](ctx, p, l.Remote, "/admin/v1/links")
 	if err != nil {
@@ -103,8 +103,8 @@ func formatLink(v cli.Voice, l *admin.Link, fromLeader bool) string {
 	return line
 }
 
-// describeLink says "active" if payments with the peer may begin. A peer with an inbox sends no heartbeats, so it is
-// active until it fails to respond.
+// describeLink says "active" if payments with the peer may begin. An idle peer sends nothing, so it is active until it
+// fails to respond.
 func describeLink(v cli.Voice, l *admin.Link, fromLeader bool) string {
 	var troubles []string
 	switch {
@@ -116,12 +116,12 @@ func describeLink(v cli.Voice, l *admin.Link, fromLeader bool) string {
 		troubles = append(troubles, v.Text("未开通 closed by directory or rules"))
 	}
 	switch {
-	case l.Reachable && l.Route == admin.RouteInbox:
-	case l.Heard.IsZero() && fromLeader && !l.Reachable:
+	case l.Reachable:
+	case l.Heard.IsZero() && fromLeader:
 		troubles = append(troubles, v.Text("无法连通 unreachable"))
 	case l.Heard.IsZero():
 		troubles = append(troubles, v.Text("是否连通未知 reachability unknown"))
-	case !l.Reachable:
+	default:
 		troubles = append(troubles, v.Text("无法连通 unreachable since ")+cli.BeijingTime(l.Heard))
 	}
 	return cmp.Or(strings.Join(troubles, ", "), v.Text("active"))
@@ -132,18 +132,15 @@ func summarizeLinks(v cli.Voice, all admin.Links, shown int) string {
 	if shown == len(all.Links) && shown <= admin.FewPeersMax {
 		return ""
 	}
-	problems, inboxes := 0, 0
+	problems := 0
 	for i := range all.Links {
 		if hasProblem(&all.Links[i], all.FromLeader) {
 			problems++
 		}
-		if all.Links[i].Route == admin.RouteInbox {
-			inboxes++
-		}
 	}
-	text := v.Sprintf("\n共 %d 条链路，显示 %d 条。有问题 %d 条（--problems），经收件箱 %d 条，经专用主题 %d 条。\n"+
-		"Links: %[1]d, shown: %[2]d, with problems (--problems): %[3]d, by inbox: %[4]d, by pair topics: %[5]d.\n",
-		len(all.Links), shown, problems, inboxes, len(all.Links)-inboxes)
+	text := v.Sprintf("\n共 %d 条链路，显示 %d 条。有问题 %d 条（--problems）。\n"+
+		"Links: %[1]d, shown: %[2]d, with problems (--problems): %[3]d.\n",
+		len(all.Links), shown, problems)
 	if !all.FromLeader {
 		text += v.Text("主节点未响应，无法判断是否连通。 / The leader did not respond, so reachability is not known.\n")
 	}

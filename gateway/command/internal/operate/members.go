@@ -48,7 +48,7 @@ func (l *memberList) Run(ctx context.Context, p *cli.Program) error {
 		if l.Wait {
 			err = awaitMembers(ctx, p.OnStderr(), l.Remote)
 		}
-		return errors.Join(err, l.CopyAnswer(ctx, p, membersPath))
+		return errors.Join(err, l.Remote.CopyAnswer(ctx, p, membersPath))
 	}
 	if l.Wait {
 		return awaitMembers(ctx, p, l.Remote)
@@ -61,7 +61,7 @@ func (l *memberList) Run(ctx context.Context, p *cli.Program) error {
 }
 
 type memberInvite struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	ID   string `arg:"" help:"node_id of the new node."`
 	Peer string `required:"" placeholder:"HOST:PORT" help:"Address at which the other nodes reach the new node."`
@@ -94,7 +94,7 @@ func (n newMember) describe(id string) admin.NewMember {
 }
 
 type memberAdd struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	ID string `arg:"" help:"node_id of the new node."`
 	newMember
@@ -106,7 +106,7 @@ func (a *memberAdd) Run(ctx context.Context, p *cli.Program) error {
 }
 
 type memberReplace struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	Old string `arg:"" help:"Member to remove. It may be running or stopped."`
 	New string `arg:"" help:"node_id of the new node."`
@@ -119,7 +119,7 @@ func (r *memberReplace) Run(ctx context.Context, p *cli.Program) error {
 }
 
 type memberRemove struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	ID string `arg:"" help:"Member to remove."`
 }
@@ -140,7 +140,7 @@ func (c *memberCancel) Run(ctx context.Context, p *cli.Program) error {
 }
 
 type memberMove struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	ID      string `arg:"" optional:"" help:"Member to move. --admin must name another node."`
 	Peer    string `placeholder:"HOST:PORT" help:"New address at which the other nodes reach it."`
@@ -154,9 +154,9 @@ func (m *memberMove) IsOffline() bool { return m.Offline }
 // Run moves one member, or all.
 func (m *memberMove) Run(ctx context.Context, p *cli.Program) error {
 	switch {
-	case !m.Offline && m.ID != "" && m.Peer != "" && m.Admin != "":
+	case !m.Offline && m.ID != "" && m.Peer != "" && m.Remote.Admin != "":
 		return changeMembers(ctx, p, m.Remote, "/"+url.PathEscape(m.ID)+"/move", admin.MemberMove{Peer: m.Peer})
-	case !m.Offline || m.ID+m.Peer+m.Admin+m.Profile != "":
+	case !m.Offline || m.ID+m.Peer+m.Remote.Admin+m.Remote.Profile != "":
 		return cli.UsageErrorf("use one of these forms / 二选一: members move ID --peer HOST:PORT --admin URL; " +
 			"members move --offline --config FILE")
 	case p.MoveOffline == nil:

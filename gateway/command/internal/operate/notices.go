@@ -22,7 +22,7 @@ type NoticeCommands struct {
 }
 
 type noticeList struct {
-	cli.Remote
+	cli.RemoteFlags
 	cli.OutputFlag
 }
 
@@ -51,7 +51,7 @@ func (l *noticeList) Run(ctx context.Context, p *cli.Program) error {
 }
 
 type noticeRetry struct {
-	cli.Remote
+	cli.RemoteFlags
 	cli.ReasonFlag
 
 	Platform string `arg:"" help:"Name of the platform."`
@@ -62,7 +62,7 @@ type noticeRetry struct {
 // Run has the leader call the addresses.
 func (r *noticeRetry) Run(ctx context.Context, p *cli.Program) error {
 	body := admin.NoticeRetry{Platform: r.Platform, URL: r.URL, From: r.From}
-	if _, err := r.WithReason(r.Reason).DoJSON(ctx, p, http.MethodPost, "/admin/v1/notices/retry", body); err != nil {
+	if _, err := r.Remote.WithReason(r.Reason).DoJSON(ctx, p, http.MethodPost, "/admin/v1/notices/retry", body); err != nil {
 		return err
 	}
 	return p.Print("retrying delivery to %q. See the result with gateway notices list.\n", r.Platform)
@@ -70,7 +70,7 @@ func (r *noticeRetry) Run(ctx context.Context, p *cli.Program) error {
 
 // noticeAddress names an address of a platform.
 type noticeAddress struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	Platform string `arg:"" help:"Name of the platform."`
 	URL      string `arg:"" help:"Address, such as https://his.example/gongji."`
@@ -78,7 +78,7 @@ type noticeAddress struct {
 
 func (a *noticeAddress) changeAddress(ctx context.Context, p *cli.Program, what, done string) error {
 	body := admin.NoticeAddress{Platform: a.Platform, URL: a.URL}
-	if _, err := a.DoJSON(ctx, p, http.MethodPost, "/admin/v1/notices/"+what, body); err != nil {
+	if _, err := a.Remote.DoJSON(ctx, p, http.MethodPost, "/admin/v1/notices/"+what, body); err != nil {
 		return err // ErrWaits if a second person must approve
 	}
 	return p.Print("%s: %s for %q\n", a.URL, p.Out.Text(done), a.Platform)

@@ -55,7 +55,7 @@ type pauseBegin struct{ pauseTarget }
 func (b *pauseBegin) Run(ctx context.Context, p *cli.Program) error {
 	return b.PostAct(ctx, p, pausesPath+"/"+url.PathEscape(b.Region), nil,
 		p.Out.Text("已暂停，恢复须两人执行 / paused. To reopen, two operators must run: gateway pause reopen ")+
-			b.Region+" --reason TEXT "+b.NodeFlag())
+			b.Region+" --reason TEXT "+b.Remote.NodeFlag())
 }
 
 type pauseReopen struct{ pauseTarget }

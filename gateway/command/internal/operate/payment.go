@@ -49,13 +49,13 @@ func (f *paymentFind) Run(ctx context.Context, p *cli.Program) error {
 	if f.Word == "" && (f.Institution == "" || f.Day == "") {
 		return cli.UsageErrorf("specify a search term, or both --institution and --day / 请提供查询内容，或 --institution 和 --day")
 	}
-	found, err := cli.FetchAnswer[admin.Findings](ctx, p, f.WithReason(f.Reason), http.MethodPost,
+	found, err := cli.FetchAnswer[admin.Findings](ctx, p, f.Remote.WithReason(f.Reason), http.MethodPost,
 		"/admin/v1/payments/search",
 		admin.Search{Word: f.Word, Institution: f.Institution, Day: f.Day, Amount: f.Amount, Region: f.Region})
 	if err != nil {
 		return err
 	}
-	return printFindings(p, f.OutputFlag, &found, f.NodeFlag())
+	return printFindings(p, f.OutputFlag, &found, f.Remote.NodeFlag())
 }
 
 type paymentShow struct {
@@ -71,7 +71,7 @@ func (s *paymentShow) Run(ctx context.Context, p *cli.Program) error {
 		return cli.UsageErrorf("this is not a payment ID: search with gateway payment find / 这不是支付号，请用 gateway payment find")
 	}
 	id, _, _ := strings.Cut(s.ID, "/") // An alarm can name one leg of a refund.
-	node, path := s.WithReason(s.Reason), "/admin/v1/payments/"+url.PathEscape(id)
+	node, path := s.Remote.WithReason(s.Reason), "/admin/v1/payments/"+url.PathEscape(id)
 	found, err := cli.GetAnswer[admin.Findings](ctx, p, node, path)
 	if err != nil {
 		return err
@@ -83,7 +83,7 @@ func (s *paymentShow) Run(ctx context.Context, p *cli.Program) error {
 		}
 		unmaskCase(&found.Payments[0], opened.Persons)
 	}
-	return printFindings(p, s.OutputFlag, &found, s.NodeFlag())
+	return printFindings(p, s.OutputFlag, &found, s.Remote.NodeFlag())
 }
 
 func unmaskCase(c *admin.Case, persons []admin.Person) {
@@ -235,12 +235,12 @@ type paymentStuck struct {
 
 // Run prints the open work.
 func (s *paymentStuck) Run(ctx context.Context, p *cli.Program) error {
-	work, err := cli.GetAnswer[admin.Work](ctx, p, s.WithReason(s.Reason),
+	work, err := cli.GetAnswer[admin.Work](ctx, p, s.Remote.WithReason(s.Reason),
 		fmt.Sprintf("/admin/v1/work?overdue=%t", s.Overdue))
 	if err != nil {
 		return err
 	}
-	return printWork(p, s.OutputFlag, &work, s.NodeFlag())
+	return printWork(p, s.OutputFlag, &work, s.Remote.NodeFlag())
 }
 
 func printWork(p *cli.Program, o cli.OutputFlag, work *admin.Work, node string) error {

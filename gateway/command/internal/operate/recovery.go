@@ -38,7 +38,7 @@ type RecoveryCommands struct {
 
 // recoveryCall has the flags that all recovery commands share.
 type recoveryCall struct {
-	cli.Remote
+	cli.RemoteFlags
 	cli.OutputFlag
 }
 
@@ -48,7 +48,7 @@ type recoveryStep struct {
 }
 
 func (s *recoveryStep) postStep(ctx context.Context, p *cli.Program, path string, body any, done string) error {
-	act := cli.RemoteAct{Remote: s.Remote, OutputFlag: s.OutputFlag, Reason: s.Reason}
+	act := cli.RemoteAct{RemoteFlags: s.RemoteFlags, OutputFlag: s.OutputFlag, Reason: s.Reason}
 	return act.PostAct(ctx, p, path, body, done)
 }
 
@@ -135,7 +135,7 @@ func (s *recoveryShow) Run(ctx context.Context, p *cli.Program) error {
 // unreachable or has no leader, because the nodes of a restored region may still be starting.
 func (s *recoveryShow) awaitReport(ctx context.Context, p *cli.Program) (admin.Recovery, error) {
 	for end := time.Now().Add(s.Wait); time.Now().Before(end) && ctx.Err() == nil; leader.Pause(ctx, recoveryPoll) {
-		a, err := s.ExchangeCall(ctx, cli.Call{Method: http.MethodGet, Path: recoveryPath})
+		a, err := s.Remote.ExchangeCall(ctx, cli.Call{Method: http.MethodGet, Path: recoveryPath})
 		if errors.Is(err, cli.ErrUsage) || err == nil && a.Code != http.StatusOK && a.Code < http.StatusInternalServerError {
 			break // the call below reports it
 		}
@@ -150,7 +150,7 @@ func (s *recoveryShow) awaitReport(ctx context.Context, p *cli.Program) (admin.R
 			return r, nil
 		}
 		if !s.WantsJSON() { // A script may parse both output streams.
-			s.ReportRetry(err)
+			s.Remote.ReportRetry(err)
 		}
 	}
 	return cli.GetAnswer[admin.Recovery](ctx, p, s.Remote, recoveryPath)
@@ -269,7 +269,7 @@ func (s *recoveryShow) formatTasks(v cli.Voice, tasks []admin.RecoveryTask) stri
 			rows = append(rows, []string{"", strings.Join(t.Regions, " ")})
 		}
 		for _, command := range t.Commands {
-			rows = append(rows, []string{"", "$ " + command + " " + s.NodeFlag()})
+			rows = append(rows, []string{"", "$ " + command + " " + s.Remote.NodeFlag()})
 		}
 	}
 	return v.Text("待办事项 / Manual actions\n") + cli.FormatTable(rows)
@@ -283,7 +283,7 @@ func (s *recoveryShow) formatAlarms(v cli.Voice, r *admin.Recovery) string {
 	for i := range r.Alarms {
 		a := &r.Alarms[i]
 		rows = append(rows, []string{"-", strings.TrimSpace(a.State + " " + a.ID + " " + a.Amount)})
-		rows = append(rows, explainStep(v, &a.Next, s.NodeFlag())...)
+		rows = append(rows, explainStep(v, &a.Next, s.Remote.NodeFlag())...)
 	}
 	if more := r.AlarmCount - len(r.Alarms); more > 0 {
 		rows = append(rows, []string{"-", v.Sprintf("另有 %d 项 / %[1]d more: gateway alarms list", more)})

@@ -18,7 +18,7 @@ type LeadershipCommands struct {
 }
 
 type nodeAct struct {
-	cli.Remote
+	cli.RemoteFlags
 	cli.OutputFlag
 
 	Reason string `required:"" placeholder:"TEXT" help:"Reason, for the audit log."`
@@ -34,7 +34,7 @@ const drainPath = "/admin/v1/drain"
 
 // findLeader directs the next call to the leader, unless the user has named a node.
 func (h *handOver) findLeader(ctx context.Context, p *cli.Program) error {
-	if !h.MeansRegion() {
+	if !h.Remote.MeansRegion() {
 		return nil
 	}
 	role, err := cli.GetAnswer[admin.NodeRole](ctx, p, h.Remote, drainPath)
@@ -44,7 +44,7 @@ func (h *handOver) findLeader(ctx context.Context, p *cli.Program) error {
 	all, err := cli.GetAnswer[admin.Members](ctx, p, h.Remote, membersPath)
 	for _, m := range all.Members {
 		if m.ID == role.Leader {
-			h.PreferNode(m.Admin)
+			h.Remote.PreferNode(m.Admin)
 		}
 	}
 	return err
@@ -80,7 +80,7 @@ func (d *Drain) Run(ctx context.Context, p *cli.Program) error {
 }
 
 func (a *nodeAct) changeRole(ctx context.Context, p *cli.Program, method, path string, body any) error {
-	role, err := cli.FetchAnswer[admin.NodeRole](ctx, p, a.WithReason(a.Reason), method, path, body)
+	role, err := cli.FetchAnswer[admin.NodeRole](ctx, p, a.Remote.WithReason(a.Reason), method, path, body)
 	if err != nil {
 		return err
 	}

@@ -187,7 +187,7 @@ type rulesList struct{ cli.RemoteList }
 // Run prints a line for each version.
 func (l *rulesList) Run(ctx context.Context, p *cli.Program) error {
 	if l.WantsJSON() {
-		return l.CopyAnswer(ctx, p, "/admin/v1/rules")
+		return l.Remote.CopyAnswer(ctx, p, "/admin/v1/rules")
 	}
 	all, err := cli.GetAnswer[admin.RulesVersions](ctx, p, l.Remote, "/admin/v1/rules")
 	if err != nil {
@@ -200,7 +200,7 @@ func (l *rulesList) Run(ctx context.Context, p *cli.Program) error {
 }
 
 type rulesApply struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	File string `arg:"" help:"Rules file."`
 }
@@ -217,14 +217,14 @@ func (a *rulesApply) Run(ctx context.Context, p *cli.Program) error {
 		return err
 	}
 	c := cli.Call{Method: http.MethodPost, Path: "/admin/v1/rules", Kind: "application/yaml", Body: doc}
-	if _, err = a.SendCall(ctx, p, c); err != nil {
+	if _, err = a.Remote.SendCall(ctx, p, c); err != nil {
 		return err
 	}
 	return p.Print("region %s: in force from %s\n", r.Region, r.EffectiveFrom)
 }
 
 type rulesWithdraw struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	From string `arg:"" help:"Effective date of the version, YYYY-MM-DD."`
 }
@@ -235,7 +235,7 @@ func (w *rulesWithdraw) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return cli.UsageErrorf("%w", err)
 	}
-	if _, err = w.DoJSON(ctx, p, http.MethodDelete, "/admin/v1/rules/"+from.String(), nil); err != nil {
+	if _, err = w.Remote.DoJSON(ctx, p, http.MethodDelete, "/admin/v1/rules/"+from.String(), nil); err != nil {
 		return err
 	}
 	return p.Print("withdrawn: %s\n", from)

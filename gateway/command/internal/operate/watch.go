@@ -48,7 +48,7 @@ func (c *Console) Run(ctx context.Context, p *cli.Program) error {
 
 // Watch is the command gateway watch.
 type Watch struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	Output string `short:"o" default:"table" enum:"table,json" help:"table, or json for one line per overview."`
 	Once   bool   `help:"Print one overview. Exits with 1 unless payments work here and with all open pairs."`
@@ -100,7 +100,7 @@ func (c *Watch) followEvents(ctx context.Context, p *cli.Program) error {
 	defer cancel()
 	silence := time.AfterFunc(watchSilence, cancel)
 	defer silence.Stop()
-	response, err := c.StartCall(ctx, cli.Call{Method: http.MethodGet, Path: "/admin/v1/overview/events"})
+	response, err := c.Remote.StartCall(ctx, cli.Call{Method: http.MethodGet, Path: "/admin/v1/overview/events"})
 	if err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ func (c *Watch) followEvents(ctx context.Context, p *cli.Program) error {
 // printOverview draws a terminal anew; a file or pipe gets only what differs from the last.
 func (c *Watch) printOverview(p *cli.Program, o *admin.Overview) error {
 	screen, before := !c.Once && usage.IsTerminal(p.Stdout), c.shown
-	c.shown = formatOverview(p.Out, o, screen) + formatAlarms(p.Out, o, screen, c.NodeFlag())
+	c.shown = formatOverview(p.Out, o, screen) + formatAlarms(p.Out, o, screen, c.Remote.NodeFlag())
 	head := cli.DropControls(fmt.Sprintf("%s %s, %s, %s", o.Region, o.Name, o.Node, o.At.Format(time.RFC3339)))
 	switch {
 	case c.Output == "json":

@@ -23,6 +23,7 @@ import (
 	"gongji/gateway/internal/cluster/setup"
 	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/trust"
 	"gongji/internal/bilingual"
 )
 
@@ -118,7 +119,7 @@ func (c *regionInstall) readReply(ctx context.Context, p *cli.Program, d *setup.
 
 // checkListing checks that a directory is acceptable, and lists the keys of an offer.
 func checkListing(p *cli.Program, roots federation.Roots, signed []byte, offer federation.Member) error {
-	d, err := federation.ReadDirectory(cli.NewChecker(), roots, signed, nil)
+	d, err := federation.ReadDirectory(trust.NewChecker(), roots, signed, nil)
 	if err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ import (
 )
 
 type regionUpkeep struct {
-	cli.Remote
+	cli.RemoteFlags
 
 	Safe      string   `arg:"" help:"The region's offline folder. A missing recovery.key is created in it."`
 	Officers  []string `placeholder:"CARD" help:"Cards of two or more security officers. Needed the first time."`
@@ -66,7 +66,7 @@ func (c *regionUpkeep) Run(ctx context.Context, p *cli.Program) error {
 		base64.StdEncoding.EncodeToString(order.Offline)); err != nil {
 		return err
 	}
-	_, err = c.DoJSON(ctx, p, http.MethodPost, admin.UpkeepPath, order)
+	_, err = c.Remote.DoJSON(ctx, p, http.MethodPost, admin.UpkeepPath, order)
 	return err
 }
 

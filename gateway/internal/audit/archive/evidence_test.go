@@ -41,7 +41,7 @@ func withArchives(t *testing.T, act func(r *archivingRegion)) {
 	folder := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		f, err := regiontest.New(regiontest.Config{
-			Codes: []federation.Region{regiontest.Beijing, regiontest.Shanghai}, Nodes: 3, NoInboxes: true,
+			Codes: []federation.Region{regiontest.Beijing, regiontest.Shanghai}, Nodes: 3, ListsPairs: true,
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -26,7 +26,7 @@ const (
 	Tolerance = consensus.ClockJumpMax
 
 	gapMax     = 3 * 24 * time.Hour // without a witness, a longer gap in the log needs an operator
-	listenBase = 3 * time.Second    // covers a connection to Kafka; three heartbeats are added
+	listenMax  = 6 * time.Second    // covers a connection to Kafka and three greetings
 	askEvery   = time.Second
 	judgeEvery = 50 * time.Millisecond
 	coreLimit  = 5 * time.Second
@@ -39,7 +39,6 @@ type Deps struct {
 	Bus       federation.Bus
 	Sealer    federation.Sealer
 	Core      adapters.Core
-	Heartbeat time.Duration // of the pair topics
 	Now       func() time.Time
 	Confirmed func() time.Time // a time that needs no witness
 	Random    func([]byte)
@@ -126,7 +125,7 @@ func (g *Guard) judge(ctx context.Context, t tally, asked int, last time.Time) b
 	confirmed := t.heard - t.ahead - t.behind
 	settled := t.heard == asked || confirmed > 0 && !outvotes(asked-confirmed, asked)
 	switch {
-	case !settled && t.waited < listenBase+3*g.Heartbeat:
+	case !settled && t.waited < listenMax:
 		return false
 	case outvotes(t.ahead, t.heard):
 		g.report(ctx, &g.waiting, newFinding(true, "the leader waits because its clock is ahead of the core system or peers",

@@ -69,9 +69,9 @@ type rejectingSealer struct{ federation.Sealer }
 
 func (rejectingSealer) Verify(_, _, _ []byte) error { return federation.ErrContent }
 
-func (s start) run(t *testing.T, inboxes bool) string {
+func (s start) run(t *testing.T) string {
 	t.Helper()
-	f, err := regiontest.New(regiontest.Config{NoInboxes: !inboxes})
+	f, err := regiontest.New(regiontest.Config{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func (s start) run(t *testing.T, inboxes bool) string {
 	}
 	bj := f.Regions[regiontest.Beijing]
 	g := &clockcheck.Guard{Deps: clockcheck.Deps{
-		Log: bj.Log, Ledger: bj.Ledger, Bus: bus, Sealer: bj.Sealer, Core: s.core, Heartbeat: time.Second,
+		Log: bj.Log, Ledger: bj.Ledger, Bus: bus, Sealer: bj.Sealer, Core: s.core,
 		Now: func() time.Time { return time.Now().Add(s.ahead) }, Random: func(b []byte) { _, _ = rand.Read(b) },
 		Logger: slog.New(slog.DiscardHandler),
 	}}
@@ -106,7 +106,7 @@ func (s start) run(t *testing.T, inboxes bool) string {
 	return strings.Join(words, ": ") + "."
 }
 
-// TestWitnesses checks each rule with real peers, on pair topics and with inboxes.
+// TestWitnesses checks each rule with real peers.
 func TestWitnesses(t *testing.T) {
 	t.Parallel()
 	const outvoted, unconfirmed = "waits: true the leader waits because", "waits: true the leader waits for an operator"
@@ -125,15 +125,13 @@ func TestWitnesses(t *testing.T) {
 		"forged parcels":        {ahead: day, forged: true, want: "serves."},
 		"behind":                {ahead: -10 * time.Minute, want: "serves: true at the start"},
 	} {
-		for _, inboxes := range []bool{false, true} {
-			t.Run(fmt.Sprint(name, ", inboxes ", inboxes), func(t *testing.T) {
-				t.Parallel()
-				synctest.Test(t, func(t *testing.T) {
-					if got := s.run(t, inboxes); !strings.HasPrefix(got, s.want) {
-						t.Errorf("got %q, want %q", got, s.want)
-					}
-				})
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				if got := s.run(t); !strings.HasPrefix(got, s.want) {
+					t.Errorf("got %q, want %q", got, s.want)
+				}
 			})
-		}
+		})
 	}
 }

@@ -1,7 +1,7 @@
 package clockcheck
 
-// This file learns the peers' times from the signed headers of their parcels. It needs no message of its own, so peers
-// of every release are witnesses. It stores no offset, so the exchange reads the same parcels later.
+// This file learns the peers' times from the signed headers of their parcels. It stores no offset, so the exchange
+// reads the same parcels later.
 
 import (
 	"context"
@@ -19,7 +19,7 @@ import (
 const (
 	peersMax    = 16                     // that are asked
 	triesMax    = 4                      // signatures that are verified for one peer in one fetch
-	samplesSpan = 900 * time.Millisecond // between two samples that show a running clock; just below a heartbeat
+	samplesSpan = 900 * time.Millisecond // between two samples that show a running clock; just below a peer's pace of greetings
 )
 
 // peerClock is the last sample of a peer's time.
@@ -36,11 +36,10 @@ func (c *peerClock) isRunning(dated time.Time) bool {
 	return !before.read.IsZero() && (dated.Sub(before.dated)-elapsed).Abs() <= elapsed/2
 }
 
-// topicReader reads a pair topic or the inbox.
-type topicReader struct {
+// inboxReader reads the peers' times from the inbox.
+type inboxReader struct {
 	*Guard
 
-	lane   federation.Lane
 	offset int64
 	clocks map[federation.Region]*peerClock
 	survey *survey
@@ -50,32 +49,24 @@ type topicReader struct {
 func (g *Guard) askPeers(ctx context.Context, asking *sync.WaitGroup, s *survey, last time.Time) int {
 	in := g.Ledger.InForce()
 	stored, _ := leader.ReadOwnState(g.Log, g.Ledger, ledger.View.Inbox) // without it, the topic is read from its start
-	readers, asked := map[federation.Lane]*topicReader{}, 0
-	for _, peer := range g.choosePeers(in.Peers()) {
+	r := &inboxReader{g, stored.NextOffset, map[federation.Region]*peerClock{}, s}
+	peers := slices.DeleteFunc(slices.Clone(in.Peers()), func(p federation.Region) bool { return !in.ByInbox(p) })
+	for _, peer := range g.choosePeers(peers) {
 		link, err := leader.FindInOwnState(g.Log, g.Ledger, ledger.View.Link, peer)
 		if err != nil {
 			continue
 		}
-		lane, offset := federation.Lane{From: peer, To: in.Self}, link.NextOffset
-		if in.ByInbox(peer) {
-			lane, offset = federation.Inbox(in.Self), stored.NextOffset
-			asking.Go(func() { g.prompt(ctx, federation.Content{To: peer, Epoch: link.Out.Epoch, Time: last}) })
-		}
-		if readers[lane] == nil {
-			readers[lane] = &topicReader{g, lane, offset, map[federation.Region]*peerClock{}, s}
-		}
-		readers[lane].clocks[peer] = &peerClock{}
-		asked++
+		r.clocks[peer] = &peerClock{}
+		asking.Go(func() { g.prompt(ctx, federation.Content{To: peer, Epoch: link.Out.Epoch, Time: last}) })
 	}
-	for _, r := range readers {
+	if len(r.clocks) > 0 {
 		asking.Go(func() { r.run(ctx) })
 	}
-	return asked
+	return len(r.clocks)
 }
 
 // choosePeers draws at random, because regions with neighboring codes may share their machines.
 func (g *Guard) choosePeers(all []federation.Region) []federation.Region {
-	all = slices.Clone(all)
 	for len(all) > peersMax {
 		var b [2]byte
 		g.Random(b[:])
@@ -85,7 +76,7 @@ func (g *Guard) choosePeers(all []federation.Region) []federation.Region {
 	return all
 }
 
-// prompt makes a peer with an inbox send greetings, which is its response to an authentic parcel without a tag. The
+// prompt makes a peer send greetings, which is its response to an authentic parcel without a tag. The
 // parcel has the log's time, because the peer would reject a time in the future.
 func (g *Guard) prompt(ctx context.Context, c federation.Content) {
 	in := g.Ledger.InForce()
@@ -99,9 +90,9 @@ func (g *Guard) prompt(ctx context.Context, c federation.Content) {
 	}
 }
 
-func (r *topicReader) run(ctx context.Context) {
+func (r *inboxReader) run(ctx context.Context) {
 	for ctx.Err() == nil {
-		switch records, next, err := r.Bus.Fetch(ctx, r.lane, r.offset); {
+		switch records, next, err := r.Bus.Fetch(ctx, federation.Inbox(r.Ledger.InForce().Self), r.offset); {
 		case errors.Is(err, federation.ErrRewound):
 			r.offset = 0
 		case err != nil:
@@ -114,17 +105,17 @@ func (r *topicReader) run(ctx context.Context) {
 }
 
 // takeNewest takes one sample of each peer.
-func (r *topicReader) takeNewest(records []federation.Record) {
-	tries := map[federation.Region]int{}
+func (r *inboxReader) takeNewest(records []federation.Record) {
+	in, tries := r.Ledger.InForce(), map[federation.Region]int{}
 	for _, record := range slices.Backward(records) {
-		from, parcel := r.findSender(record.Value)
+		from, parcel := findSender(record.Value)
 		clock := r.clocks[from]
 		if clock == nil || tries[from] >= triesMax {
 			continue
 		}
 		tries[from]++
-		lane := federation.Lane{From: from, To: r.lane.To}
-		h, err := federation.ReadSignedHeader(r.Ledger.InForce().Directory, r.Sealer, lane, parcel)
+		lane := federation.Lane{From: from, To: in.Self}
+		h, err := federation.ReadSignedHeader(in.Directory, r.Sealer, lane, parcel)
 		if err != nil {
 			continue
 		}
@@ -135,11 +126,8 @@ func (r *topicReader) takeNewest(records []federation.Record) {
 	}
 }
 
-// findSender skips the empty parcels of an inbox, because they may be the prompts of a peer that doubts its own clock.
-func (r *topicReader) findSender(record []byte) (federation.Region, []byte) {
-	if !r.lane.IsInbox() {
-		return r.lane.From, record
-	}
+// findSender skips the empty parcels, because they may be the prompts of a peer that doubts its own clock.
+func findSender(record []byte) (federation.Region, []byte) {
 	in, err := federation.ReadInboxRecord(record)
 	if err != nil || in.Header.Count == 0 {
 		return "", nil

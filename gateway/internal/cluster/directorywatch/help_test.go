@@ -69,7 +69,7 @@ func (b *board) Posted(ctx context.Context, offset int64) ([]federation.Record, 
 func withWatches(t *testing.T, change func(d *federation.DirectoryData), act func(t *testing.T, w *fixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		f, err := regiontest.New(regiontest.Config{Directory: change, NoInboxes: true})
+		f, err := regiontest.New(regiontest.Config{Directory: change, ListsPairs: true})
 		if err != nil {
 			t.Fatal(err)
 		}

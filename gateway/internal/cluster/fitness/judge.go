@@ -4,10 +4,12 @@ package fitness
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/backup"
@@ -43,6 +45,14 @@ func JudgeCore(c admin.Core) finding.Finding {
 type KafkaTrouble interface {
 	Describe() (en, zh string)
 	Unwrap() error
+}
+
+// JudgeInboxes describes the regions for whose inboxes this region's messages wait.
+func JudgeInboxes(lacking []federation.Region) finding.Finding {
+	return finding.Fail("payments between regions need inboxes, and the directory gives these regions none",
+		"统筹区之间的支付需要收件箱，而目录中以下统筹区没有收件箱").Show(fmt.Sprint(lacking)).
+		Fix("Change over to inboxes with the federation authority. See docs/operations/upgrade.md#change-over-to-inboxes.",
+			"请与联盟办公室一起切换到收件箱，见 docs/operations/upgrade.zh-CN.md#切换到收件箱。")
 }
 
 // JudgeKafka describes a problem of the bus. A mild one is only a warning.

@@ -41,7 +41,7 @@ func (s Settings) add(prefix string, tree map[string]any) {
 
 var (
 	// sharedKey matches the settings by which a leader decides for the whole region.
-	sharedKey = regexp.MustCompile(`^(unsigned|kafka\.pair_topics|directory\.require_certificates|` +
+	sharedKey = regexp.MustCompile(`^(unsigned|directory\.require_certificates|` +
 		`(adapter|audit|backup|evidence|national|notices|operators|payments|retention|sweep|timing)\..*)$`)
 	// localKey matches paths and addresses. They may differ, and other checks test where they lead.
 	localKey = regexp.MustCompile(`(file|dir|url|target|server_name|connections)$`)

@@ -15,6 +15,7 @@ const (
 	awaitingFile   = "awaiting-restore" // the restore command accepts a folder that has it
 	supersededFile = "superseded"
 	restoredFile   = "filled-by-restore" // not "restored", in which the log keeps its restore point
+	inboxesFile    = "awaiting-inboxes"
 )
 
 // PracticeFile marks the folder of a practice restore.
@@ -47,6 +48,17 @@ func (m Markers) IsRestored() bool { return m.Folder.Has(restoredFile) }
 
 // ForgetRestore makes IsRestored false.
 func (m Markers) ForgetRestore() error { return m.remove(restoredFile) }
+
+// AwaitsInboxes reports whether the node starts although its region or a peer has no inbox. See upgrade.Excuse.
+func (m Markers) AwaitsInboxes() bool { return m.Folder.Has(inboxesFile) }
+
+// AwaitInboxes makes AwaitsInboxes true.
+func (m Markers) AwaitInboxes() error {
+	if m.AwaitsInboxes() {
+		return nil
+	}
+	return m.Folder.Write(inboxesFile, "This data was restored, or is older than release 0.6.0.\n")
+}
 
 // CheckMayStart returns ErrSuperseded for the folder of a superseded node.
 func (m Markers) CheckMayStart() error {

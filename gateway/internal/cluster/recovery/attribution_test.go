@@ -122,7 +122,7 @@ func TestRemadeWalletWaitsForThePeerThatHasUsedIt(t *testing.T) {
 		w.Pay(shanghai, kin, "lost", "900.00")
 		w.Bus.Cut(lane)
 		w.RestoreBeijing()
-		w.BeginUnheard()
+		w.Begin()
 		w.Finish()
 		id := bind()
 		_, _ = w.Request(beijing, kin, "next", "800.00")

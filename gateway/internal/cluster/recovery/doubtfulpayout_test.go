@@ -31,7 +31,7 @@ func withFailedRefundAbroad(t *testing.T, format int, act func(*restoretest.Lost
 		w.Sim = adaptertest.NewCoreWith(adaptertest.SimOptions{Clock: clock, Claims: restoretest.CoreClaims()})
 		w.Rec = &regiontest.Recorder{Core: w.Sim}
 		f, err := regiontest.New(regiontest.Config{
-			NoInboxes: true, Format: format, Clock: clock, Cores: map[federation.Region]adapters.Core{shanghai: w.Rec},
+			ListsPairs: true, Format: format, Clock: clock, Cores: map[federation.Region]adapters.Core{shanghai: w.Rec},
 		})
 		w.ThreeRegions = &restoretest.ThreeRegions{
 			Federation: f, T: t, Aunt: regiontest.NewEmployee(string(shanghai), "李美华", 2, 1000_00),
@@ -77,7 +77,7 @@ func TestPayoutWaitsForThePayersRegion(t *testing.T) {
 		w.WantRefunded(beijing, failed.PaymentID, "part-again", 40_00)
 		w.ChangeLanes(shanghai, w.Bus.Cut)
 		w.RestoreBeijing()
-		w.BeginUnheard()
+		w.Begin()
 		w.Finish()
 		if tryPayout(w, failed.RefundID) {
 			t.Errorf("40.00 is paid out, and the account has %d already", w.Sim.Accounts()[0].Account.Balance)

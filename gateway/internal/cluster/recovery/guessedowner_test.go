@@ -102,7 +102,7 @@ func TestPeersRequestRedirectsNoRefund(t *testing.T) {
 		paid := w.Pay(shanghai, w.Child, "lost", "70.00")
 		w.RestoreBeijing()
 		w.Bus.Cut(federation.Lane{From: beijing, To: shanghai})
-		w.BeginUnheard()
+		w.Begin()
 		w.Put(beijing, &ledger.Rebuild{Generation: 1, Source: shanghai, Holds: []ledger.HoldFacts{{
 			ID: regiontest.HoldOf(paid), Placed: 70_00, Captured: 70_00, End: "captured",
 			PlacedAt: time.Now(), EndedAt: time.Now(),

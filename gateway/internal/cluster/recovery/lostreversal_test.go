@@ -178,7 +178,7 @@ func TestBillsWaitForTheRecovery(t *testing.T) {
 		wantReversed(w, kept)
 		w.ChangeLanes(shanghai, w.Bus.Cut)
 		w.RestoreBeijing()
-		for _, step := range []func(){func() {}, w.BeginUnheard} {
+		for _, step := range []func(){func() {}, w.Begin} {
 			step()
 			for _, bill := range []client.PaymentRequest{kept, lost, rejected} {
 				wantBothPending(w, bill, "region_recovering")

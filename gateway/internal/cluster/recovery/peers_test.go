@@ -107,7 +107,7 @@ func TestRetryUnderLostGrantWaitsForThePeer(t *testing.T) {
 		w.Pay(beijing, w.Son, "lost", "70.00")
 		w.Bus.Cut(federation.Lane{From: beijing, To: shanghai}) // its own lane can still be read
 		w.RestoreBeijing()
-		w.BeginUnheard()
+		w.Begin()
 		w.Finish()
 		_, err = w.Request(beijing, w.Son, "lost", "70.00")
 		w.WantCode(err, code.RegionRecovering)

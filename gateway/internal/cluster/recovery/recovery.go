@@ -61,9 +61,8 @@ type Rebuilder struct {
 	Archives archive.Folder
 	// Ask brings a query to the peer's Answer, and returns the response.
 	Ask func(ctx context.Context, peer federation.Region, query []byte) ([]byte, error)
-	// Leftovers returns the holds and grants that a peer's lane names since the backup, and whether all of it has been
-	// read. On the last try, it waits a limited time for that.
-	Leftovers func(ctx context.Context, peer federation.Region, isLastTry bool) ([]string, bool)
+	// Leftovers returns the holds and grants that a peer's records name since the backup, and whether all were read.
+	Leftovers func(source *ledger.Source) ([]string, bool)
 	Now       func() time.Time
 	NewEpoch  func() uint64
 	CoreCall  time.Duration // the time limit of one call to the core system
@@ -133,8 +132,7 @@ func (r *Rebuilder) rebuildFrom(
 		err = r.proposeFacts(ctx, report, found)
 	}
 	if slices.Contains(history.Opaque, region) {
-		isLastTry := !report.Removed && err == nil
-		report.Suspects, report.Scanned = r.Leftovers(ctx, region, isLastTry)
+		report.Suspects, report.Scanned = r.Leftovers(&source)
 	}
 	r.reportResult(ctx, report, &source, err)
 }

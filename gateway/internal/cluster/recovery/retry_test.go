@@ -19,15 +19,15 @@ import (
 	"gongji/gateway/internal/simtest/restoretest"
 )
 
-// TestJunkInALaneStopsNoLocalPayment: Shanghai does not respond, and its lane has one unreadable record.
-func TestJunkInALaneStopsNoLocalPayment(t *testing.T) {
+// TestJunkInTheInboxStopsNoLocalPayment: Shanghai does not respond, and the inbox has one unreadable record.
+func TestJunkInTheInboxStopsNoLocalPayment(t *testing.T) {
 	t.Parallel()
 	restoretest.With(t, true, true, func(w *restoretest.LostRegion) {
 		w.TakeBackup()
 		w.Bus.Inject(federation.Lane{From: shanghai, To: beijing}, []byte("junk"))
 		w.Bus.Cut(federation.Lane{From: beijing, To: shanghai})
 		w.RestoreBeijing()
-		w.BeginUnheard()
+		w.Begin()
 		w.Finish()
 		w.Pay(beijing, w.Son, "new and local", "5.00")
 	})
@@ -153,7 +153,7 @@ func TestPaymentMadeTwiceRaisesAlarm(t *testing.T) {
 		_, err := w.Regions[beijing].MakeGrant(ctx, w.Father, w.Niece)
 		w.Must(err)
 		w.TakeBackup()
-		before := len(w.Bus.Records(lane))
+		before := len(w.Bus.Records(federation.Inbox(beijing)))
 		paid := w.Pay(beijing, w.Niece, "lost", "70.00")
 		_, _, err = w.Regions[shanghai].Service.RevokeGrant(ctx, regiontest.RequestKey("revoke"),
 			w.ReadPayment(paid).Legs[0].GrantID)
@@ -161,8 +161,8 @@ func TestPaymentMadeTwiceRaisesAlarm(t *testing.T) {
 		passTime(3 * time.Second)
 		w.Bus.Cut(federation.Lane{From: beijing, To: shanghai})
 		w.RestoreBeijing()
-		w.Bus.LoseTail(lane, len(w.Bus.Records(lane))-before)
-		w.BeginUnheard()
+		w.Bus.LoseTail(lane, len(w.Bus.Records(federation.Inbox(beijing)))-before)
+		w.Begin()
 		w.Finish()
 		w.Pay(beijing, w.Niece, "lost", "70.00")
 		w.ChangeLanes(shanghai, w.Bus.Mend)

@@ -65,7 +65,7 @@ func TestLatePeerRenewsTheDoubt(t *testing.T) {
 		paid := connectCashier(w).Settle(w.T.Context(), bill)
 		w.Bus.Cut(federation.Lane{From: beijing, To: shanghai})
 		w.RestoreBeijing()
-		w.BeginUnheard()
+		w.Begin()
 		w.Finish()
 		wantSettlement(w, newRejectedBill(w), client.Pending)
 		search := client.PaymentSearch{BillID: bill.Bill.ID, Institution: bill.Institution.Code}

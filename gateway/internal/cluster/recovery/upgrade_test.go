@@ -98,8 +98,8 @@ func runOlderRegion(
 			SimCore: adaptertest.NewCoreWith(adaptertest.SimOptions{Clock: time.Now, Claims: restoretest.CoreClaims()}),
 		}
 		config := regiontest.Config{
-			NoInboxes: true,
-			Log:       func(_ federation.Region, l consensus.Log) consensus.Log { return heldBackLog{l, &upgraded} },
+			ListsPairs: true,
+			Log:        func(_ federation.Region, l consensus.Log) consensus.Log { return heldBackLog{l, &upgraded} },
 		}
 		w := &restoretest.LostRegion{Son: regiontest.NewResident(string(beijing), "王小刚", 5)}
 		if kind != restoretest.InBook {
@@ -233,7 +233,7 @@ func TestLostGrantWithoutATagKeepsItsLimit(t *testing.T) {
 					w.Bus.Cut(lane)
 					w.RestoreBeijing()
 					upgrade()
-					w.BeginUnheard()
+					w.Begin()
 					w.Finish()
 					id := bind()
 					_, _ = w.Request(beijing, kin, "early", "800.00")

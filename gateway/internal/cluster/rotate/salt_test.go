@@ -15,7 +15,7 @@ import (
 // in force. A newer one that somebody put into the leader's ring is not used, nor the old one after the rotation.
 func TestSaltsUnderKeyInForce(t *testing.T) {
 	t.Parallel()
-	withFamilies(t, 1, regiontest.Config{NoInboxes: true}, func(t *testing.T, w *fixture) {
+	withFamilies(t, 1, regiontest.Config{ListsPairs: true}, func(t *testing.T, w *fixture) {
 		r := w.Regions[beijing]
 		_, n := leaderOf(t, r)
 		if _, err := n.Ring.Generate(crypto.UseEvidence); err != nil {

@@ -90,8 +90,11 @@ func (u *Upgrader) isRegionOlder(ctx context.Context) bool {
 	return err == nil && format < ledger.FormatServed
 }
 
-// ListReasons returns why the gate is closed.
+// ListReasons returns why the gate is closed, or why the node is about to stop.
 func (u *Upgrader) ListReasons() []string {
+	if err := u.findPairTopics(); err != nil {
+		return []string{err.Error()}
+	}
 	switch waiting := u.nameWaiting(); {
 	case isOpen(u.Ledger):
 		return nil

@@ -39,6 +39,7 @@ type Deps struct {
 	Ask    func(ctx context.Context) map[string]int // what each member announces; 0: it does not respond
 	Config config.Upgrade
 	Logger *slog.Logger
+	Excuse Excuse
 	// SampleCore looks accounts up. It is nil in a region without an external core system.
 	SampleCore func(ctx context.Context) error
 	// HasCoreFault reports whether any look-up has shown that the newest version would decline a bill that is paid now.
@@ -53,6 +54,9 @@ type Upgrader struct {
 	waiting []string // members that keep the version from rising
 
 	sample atomic.Pointer[coreSample] // nil before the first one
+
+	hasStarted   atomic.Bool // checkInboxes has passed
+	failingSince time.Time   // of checkInboxes; only Run uses it
 }
 
 // coreSample is how a call of SampleCore has ended. It stops at its first fault, so it must then be repeated.
@@ -71,7 +75,7 @@ func (u *Upgrader) Version() int { return max(u.Ledger.InForce().Format, ledger.
 // the gate is closed, because the other members would take a lower number for an older program.
 func (u *Upgrader) Announce() int {
 	switch {
-	case u.SampleCore != nil && isOpen(u.Ledger) && !u.isCoreReady():
+	case u.SampleCore != nil && isOpen(u.Ledger) && !u.isCoreReady(), u.findPairTopics() != nil:
 		return u.Version()
 	case !u.Config.Hold:
 		return ledger.FormatNewest
@@ -91,6 +95,9 @@ func (u *Upgrader) Run(ctx context.Context) error {
 		done, err := leader.ReadOwnState(u.Log, u.Ledger, isConverted)
 		if done = done && err == nil; done && target == ledger.FormatNewest {
 			break
+		}
+		if err = u.checkInboxes(ctx); err != nil {
+			return err
 		}
 		lead, changed := u.Log.Leadership()
 		if done || target < ledger.FormatServed {

@@ -73,9 +73,7 @@ func SeriesEnd(l *ledger.Ledger, key []byte) []byte {
 	}
 	// Peers choose ids, so only the codes of those that there are begin a series.
 	region := federation.Region(key[length-len(in.Self) : length])
-	few := len(in.Directory.Members()) <= seriesPeersMax+1 ||
-		!in.Directory.HasInbox(in.Self) && len(in.Directory.Lanes(in.Self)) <= 2*seriesPeersMax
-	if few && (region == in.Self || in.IsPeer(region)) {
+	if len(in.Directory.Members()) <= seriesPeersMax+1 && (region == in.Self || in.IsPeer(region)) {
 		return state.PrefixEnd(key[:length])
 	}
 	return state.PrefixEnd(key[:kind])

@@ -41,7 +41,7 @@ func (p *Parcel) Ack() federation.Ack {
 	return a
 }
 
-// Deliver brings parcels of one peer, in the order of the lane, and the offset to read next.
+// Deliver brings parcels of one peer, in the order of their arrival. Only releases until 0.6.0 set NextOffset.
 type Deliver struct {
 	Peer       federation.Region
 	NextOffset int64

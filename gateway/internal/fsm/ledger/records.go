@@ -233,7 +233,8 @@ type TokenRecord struct{ Person string }
 // PairRecord names the grant between two persons that is neither revoked nor ended.
 type PairRecord struct{ GrantID string }
 
-// LinkRecord is the state of the link with one peer: both directions, and the offset to read from next.
+// LinkRecord is the state of the link with one peer: both directions. NextOffset is a position in the peer's pair
+// topic, which releases until 0.6.0 read. It is zero after a delivery in FormatResults.
 type LinkRecord struct {
 	Out        federation.Out
 	In         federation.In

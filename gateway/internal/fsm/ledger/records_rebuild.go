@@ -43,9 +43,9 @@ type Source struct {
 	Unproven bool
 	Rejected int // messages that the peer returned and that failed verification, or were missing
 	Counts   RebuildCounts
-	Scanned  bool  // its lane has been read from Offset to its end
-	Offset   int64 // of the first record in the peer's lane that the backup does not have
-	// InboxOffset is the same for the inbox.
+	Scanned  bool  // the inbox has been read from InboxOffset to its end
+	Offset   int64 // the backup's LinkRecord.NextOffset
+	// InboxOffset is that of the first record in the inbox that the backup does not have.
 	InboxOffset int64 `record:"rare"`
 }
 

@@ -136,10 +136,7 @@ func (s *Server) confirmByLaterEvents(events []ledger.LifeEvent) {
 func (s *Server) previewLifeEvents(
 	ctx context.Context, events []ledger.LifeEvent,
 ) (*ledger.EnterLifeEvents, bookentry.Answer, error) {
-	c, protocols := &ledger.EnterLifeEvents{By: callerOf(ctx).name}, s.listProtocols()
-	if heard, ok := askLeader[peerProtocols](ctx, s, relayCall{Protocols: true}); ok {
-		protocols = heard
-	}
+	c := &ledger.EnterLifeEvents{By: callerOf(ctx).name}
 	var answer bookentry.Answer
 	err := s.readState(ctx, func(v ledger.View) error {
 		for i := range events {
@@ -152,7 +149,7 @@ func (s *Server) previewLifeEvents(
 				answer.Add(lifeevent.ResultOf(e.Number, part))
 				continue
 			}
-			switch older, err := s.findOlderRegion(v, e, protocols); {
+			switch older, err := s.findOlderRegion(v, e); {
 			case err != nil:
 				return err
 			case older != "":
@@ -166,21 +163,8 @@ func (s *Server) previewLifeEvents(
 	return c, answer, err
 }
 
-// peerProtocols has the protocol version that each peer announces, or 0. Only the leader hears the peers.
-type peerProtocols map[federation.Region]uint16
-
-func (s *Server) listProtocols() peerProtocols {
-	out := peerProtocols{}
-	if d := s.Ledger.InForce().Directory; d != nil {
-		for _, m := range d.Members() {
-			out[m.Code] = s.Exchange.PeerProtocol(m.Code)
-		}
-	}
-	return out
-}
-
 // findOlderRegion returns a region that keeps a grant to the person and cannot follow a new number, or "".
-func (s *Server) findOlderRegion(v ledger.View, e *ledger.LifeEvent, heard peerProtocols) (federation.Region, error) {
+func (s *Server) findOlderRegion(v ledger.View, e *ledger.LifeEvent) (federation.Region, error) {
 	if e.Kind != ledger.LifeNewNumber {
 		return "", nil
 	}
@@ -192,10 +176,10 @@ func (s *Server) findOlderRegion(v ledger.View, e *ledger.LifeEvent, heard peerP
 	if err != nil {
 		return "", err
 	}
+	in := s.Ledger.InForce()
 	for _, region := range regions {
 		link, err := v.Link(region)
-		if err != nil || s.Ledger.InForce().IsActivePeer(region) &&
-			cmp.Or(heard[region], link.Protocol) < federation.ProtocolWallet {
+		if err != nil || in.IsActivePeer(region) && !in.ByInbox(region) && link.Protocol < federation.ProtocolWallet {
 			return region, err
 		}
 	}

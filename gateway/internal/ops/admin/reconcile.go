@@ -95,7 +95,7 @@ func (s *Server) listPairDays(_ http.ResponseWriter, q *http.Request) (any, erro
 		for _, peer := range peers {
 			days, failed := v.PairDays(peer, first, last)
 			days, all = append(older[peer], days...), errors.Join(all, failed)
-			if len(days) == 0 && (peer == r.Self || in.IsPeer(peer)) && (!many || !in.ByInbox(peer)) {
+			if len(days) == 0 && (peer == r.Self || in.IsPeer(peer)) && !many {
 				days = []ledger.PairDay{{Peer: peer, Day: last}}
 			}
 			for _, d := range days {

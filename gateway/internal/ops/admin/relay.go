@@ -15,12 +15,11 @@ import (
 
 const relayTimeout = 20 * time.Second // four rounds of queries, and the search itself
 
-// relayCall asks for payments, for a citizen, for the peers' protocol versions, for an import, or else for the links.
+// relayCall asks for payments, for a citizen, for an import, or else for the links.
 type relayCall struct {
-	Search    *admin.Search        `json:"search"`
-	Citizen   *admin.CitizenSearch `json:"citizen,omitempty"`
-	Protocols bool                 `json:"protocols,omitempty"`
-	Grants    *grantimport.Order   `json:"grants,omitempty"`
+	Search  *admin.Search        `json:"search"`
+	Citizen *admin.CitizenSearch `json:"citizen,omitempty"`
+	Grants  *grantimport.Order   `json:"grants,omitempty"`
 }
 
 // askLeader returns the leader's answer, and whether there is one. On the leader itself there is none.
@@ -50,8 +49,6 @@ func (s *Server) AnswerRelay(ctx context.Context, request []byte) []byte {
 		answer, err = s.findCitizen(ctx, *call.Citizen)
 	case call.Grants != nil:
 		answer, err = grantimport.Import(ctx, s.Service, call.Grants)
-	case call.Protocols:
-		answer = s.listProtocols()
 	default:
 		answer, err = s.describeLinks()
 	}

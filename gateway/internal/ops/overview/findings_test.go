@@ -16,7 +16,7 @@ import (
 func newDirectory(t *testing.T, change func(*federation.DirectoryData)) *federation.Directory {
 	t.Helper()
 	keys, err := regiontest.New(regiontest.Config{
-		Absent: []federation.Region{"110000", "310000", "350100"}, NoInboxes: true,
+		Absent: []federation.Region{"110000", "310000", "350100"}, ListsPairs: true,
 	})
 	if err != nil {
 		t.Fatal(err)

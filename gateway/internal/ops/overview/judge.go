@@ -213,6 +213,8 @@ func (j *judge) judgeLink(n *admin.Neighbour, l admin.Link) (admin.Judgement, st
 		return rate(admin.LevelDown, "Not compared since the restore", "恢复后尚未完成比对"), faultUnclear
 	case l.Stopped != "":
 		return j.reportPeer("link_stopped", n, l.Stopped, time.Time{}), faultUnclear
+	case l.Route == admin.RouteNone:
+		return rate(admin.LevelDown, "One of the two regions has no inbox", "双方中有一方没有收件箱"), faultUnclear
 	case j.grace.Level != "":
 		return j.grace, faultUs
 	case here.Level == admin.LevelUnknown:
@@ -221,8 +223,6 @@ func (j *judge) judgeLink(n *admin.Neighbour, l admin.Link) (admin.Judgement, st
 		return here, faultUs
 	case !l.Reachable:
 		return j.judgeSilence(n)
-	case l.Heard.IsZero() && l.Route != admin.RouteInbox: // a new leader still waits for its first heartbeat
-		return rate(admin.LevelUnknown, "Waiting for its first response", "等待对方首次响应"), ""
 	case here.Level == admin.LevelDown: // without our core system their payers may still pay here
 		here.Level = admin.LevelWarn
 		return here, faultUs

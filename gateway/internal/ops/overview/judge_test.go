@@ -36,7 +36,7 @@ func makeFacts(d *federation.Directory) *overview.Facts {
 func TestJudge(t *testing.T) {
 	t.Parallel()
 	keys, err := regiontest.New(regiontest.Config{
-		Absent: []federation.Region{"110000", "310000", "350100"}, NoInboxes: true,
+		Absent: []federation.Region{"110000", "310000", "350100"}, ListsPairs: true,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func TestJudge(t *testing.T) {
 		"good good/ down node_not_ready":    func() { c.NotReady = away },
 		"good good/ good disk clock":        func() { b.Facts.ClockOffsetMS, c.Facts.DiskDays = -200, new(3) },
 		"good good/ good ended":             func() { c.Expiries = []trust.Expiry{{Kind: trust.KindNode, At: f.Now}} },
-		"good unknown/ good":                func() { a.Links[0].Heard = time.Time{} },
+		"good down/unclear good":            func() { a.Links[0].Route = admin.RouteNone },
 		"good down/them good peer_away":     func() { a.Links[0].Reachable = false },
 		"good down/unclear good all_away":   func() { a.Links = b.Links },
 		"good down/us good kafka_at_leader": func() { a.Links, a.Signs.Kafka = b.Links, away },

@@ -87,14 +87,14 @@ func (j *judge) limitCharts() {
 }
 
 // findLastHeard returns when a reachable and an unreachable peer were last heard. It also reports whether any peer is
-// considered reachable. A peer with pair topics must have been heard for that, but one with an inbox may be idle.
+// considered reachable. That peer may be idle.
 func findLastHeard(links []admin.Link) (time.Time, time.Time, bool) {
 	var reachable, unreachable time.Time
 	some := false
 	for i := range links {
 		l, last := &links[i], &unreachable
 		if l.Reachable {
-			last, some = &reachable, some || !l.Heard.IsZero() || l.Route == admin.RouteInbox
+			last, some = &reachable, true
 		}
 		if l.Heard.After(*last) {
 			*last = l.Heard

@@ -14,9 +14,8 @@ import (
 
 // What a peer may cost this region for nothing: refused parcels and messages, repeats, and messages that the log has
 // written for nothing (ledger.PeerCost). One goroutine opens a peer's parcels, so a flood never takes more than one
-// processor. Once the budget is used up, they are opened more slowly. Only that peer can write to its pair topic or
-// tag a record for its queue, so nobody else is delayed.
-// Messages that have an effect are never counted.
+// processor. Once the budget is used up, they are opened more slowly. Only that peer can tag a record for its queue,
+// so nobody else is delayed. Messages that have an effect are never counted.
 const (
 	budgetBurst   = 500 * time.Millisecond // of one processor, at once: the resends after an outage, see resendWindow
 	budgetDivisor = 50                     // and after that, one part in so many of one processor
@@ -117,14 +116,14 @@ func (p *peer) chargeRepeat(now time.Time, cost time.Duration) {
 }
 
 // waitForBudget waits before a record is read, if the peer has used up its budget. It reports false if ctx ends, or if
-// the budget is still used up at the deadline. A zero deadline means none.
+// the budget is still used up at the deadline.
 func (t *term) waitForBudget(ctx context.Context, p *peer, deadline time.Time) bool {
 	for ctx.Err() == nil {
 		d := p.budget.delay(t.s.Now())
 		if d == 0 {
 			return true
 		}
-		if !deadline.IsZero() && !t.s.Now().Before(deadline) {
+		if !t.s.Now().Before(deadline) {
 			return false
 		}
 		t.s.Metrics.delays.WithLabelValues(string(p.region)).Inc()
@@ -132,24 +131,6 @@ func (t *term) waitForBudget(ctx context.Context, p *peer, deadline time.Time) b
 		leader.Pause(ctx, d)
 	}
 	return false
-}
-
-// Heartbeats pile up in a lane while this region has no leader. Taken for a flood, each hour of them would keep the
-// next leader from hearing the peer for 25 s.
-const (
-	beatsApart = 500 * time.Millisecond // half of the default, since the peer's timing is not known
-	beatAgeMax = 72 * time.Hour         // a long weekend; false dates gain a minute of one processor, once in a leadership
-)
-
-// excuseHeartbeat reports whether an empty parcel is dated at the pace of heartbeats, and so costs nothing.
-func (p *peer) excuseHeartbeat(dated, now time.Time) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if dated.Sub(p.lastExcused) < beatsApart || dated.After(now) || now.Sub(dated) > beatAgeMax {
-		return false
-	}
-	p.lastExcused = dated
-	return true
 }
 
 // Bounds of the queries of one peer, as time: each takes queryTime, and so many at once queryBurst.

@@ -1,12 +1,12 @@
 package exchange_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"gongji/federation"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 	"gongji/gateway/internal/simtest/restoretest"
@@ -19,105 +19,86 @@ func wantRoute(w *restoretest.ThreeRegions, a federation.Region, route string) {
 		links, err := w.Regions[at].Exchange.Peers()
 		w.Must(err)
 		for i := range links {
-			if l := &links[i]; l.Region == string(peer) && (l.Route != route || !l.Reachable) {
-				w.T.Fatalf("%s has %+v, want a reachable peer with the route %s", at, l, route)
+			if l := &links[i]; l.Region == string(peer) && (l.Route != route || l.Reachable != (route == admin.RouteInbox)) {
+				w.T.Fatalf("%s has %+v, want the route %s", at, l, route)
 			}
 		}
 	}
 }
 
-func keepPaying(w *restoretest.ThreeRegions, seconds int) {
+// setProtocols publishes a directory in which every member has that protocol.
+func setProtocols(w *restoretest.ThreeRegions, protocol uint16) {
 	w.T.Helper()
-	for range seconds {
-		payWithoutDelay(w)
-		passTime(time.Second)
+	for i := range w.Data.Members {
+		w.Data.Members[i].Protocol = protocol
 	}
+	w.Must(w.UpdateDirectory(w.T.Context()))
 }
 
-// TestChangeoverWaitsForBothSides: a region that learns of the inboxes first keeps using the pair topic until
-// its peer has learned of them too. A member with a lower protocol keeps its pair topics. No payment is delayed.
-func TestChangeoverWaitsForBothSides(t *testing.T) {
-	withInboxes(t, regiontest.Config{NoInboxes: true}, func(w *restoretest.ThreeRegions) {
-		keepPaying(w, 2)
-		for i := range w.Data.Members {
-			if w.Data.Members[i].Code != shanghai {
-				w.Data.Members[i].Protocol = federation.ProtocolInbox
-			}
+// TestMessagesWaitForInboxes: regions open with a directory that has no inboxes, as older data does. The
+// decision about an open hold waits, nothing is written to Kafka, and the capture follows the next directory.
+func TestMessagesWaitForInboxes(t *testing.T) {
+	withInboxes(t, regiontest.Config{ListsPairs: true}, func(w *restoretest.ThreeRegions) {
+		held := w.PayAndHold(fuzhou, w.Child)
+		setProtocols(w, federation.ProtocolWallet)
+		for _, r := range w.Regions {
+			r.Group.SetLeader(-1)
+			passTime(time.Second)
+			r.Group.SetLeader(0)
 		}
-		w.Must(w.SignNextDirectory())
-		for _, at := range []federation.Region{fuzhou, beijing, shanghai} {
-			_, err := w.Regions[at].Put(w.T.Context(), &ledger.SetDirectory{Signed: w.Directory.Signed()})
-			w.Must(err)
-			keepPaying(w, 8)
-			if at == fuzhou {
-				wantRoute(w, beijing, admin.RoutePairTopics)
-			}
+		passTime(10 * time.Second)
+		records := len(w.Bus.Records(federation.Inbox(beijing)))
+		w.ConfirmPayment(fuzhou, held)
+		passTime(10 * time.Second)
+		wantRoute(w, beijing, admin.RouteNone)
+		if n := len(w.Bus.Records(federation.Inbox(beijing))) - records; n > 0 || w.LinkRecord(fuzhou, beijing).Out.Waiting() == 0 {
+			t.Errorf("%d records were written, and the link is %+v", n, w.LinkRecord(fuzhou, beijing))
 		}
+
+		setProtocols(w, federation.ProtocolInbox)
+		passTime(10 * time.Second)
 		wantRoute(w, beijing, admin.RouteInbox)
-		wantRoute(w, shanghai, admin.RoutePairTopics)
-		lane := federation.Lane{From: fuzhou, To: beijing}
-		before := len(w.Bus.Records(lane))
-		keepPaying(w, 3)
-		w.PayAndHold(fuzhou, w.Niece)
-		if n := len(w.Bus.Records(lane)) - before; n > 0 {
-			t.Errorf("%d more records on the old topic", n)
+		if l := w.LinkRecord(fuzhou, beijing); l.Out.Epoch != 1 || l.Out.Waiting() > 0 {
+			t.Errorf("the link is %+v", l)
 		}
-		if l := w.LinkRecord(fuzhou, beijing); l.Out.Epoch != 1 {
-			t.Errorf("the link has epoch %d", l.Out.Epoch)
+		p, err := w.Regions[fuzhou].Service.Payment(w.T.Context(), held)
+		if err != nil || p.Status != "captured" {
+			t.Errorf("%+v, %v", p, err)
 		}
-
-		for i := range w.Data.Members { // the office goes back
-			w.Data.Members[i].Protocol = federation.ProtocolWallet
-		}
-		w.Must(w.UpdateDirectory(w.T.Context()))
-		keepPaying(w, 8)
-		wantRoute(w, beijing, admin.RoutePairTopics)
+		payWithoutDelay(w)
 	})
 }
 
-// TestIsolatedPairKeepsItsTopics: two regions that list each other use their pair topics, even while their
-// inboxes are unavailable. If only one lists the other, they use the inboxes.
-func TestIsolatedPairKeepsItsTopics(t *testing.T) {
-	c := regiontest.Config{PairTopics: map[federation.Region][]string{
-		beijing: {string(fuzhou)}, fuzhou: {string(beijing), string(shanghai)},
-	}}
-	withInboxes(t, c, func(w *restoretest.ThreeRegions) {
-		passTime(10 * time.Second) // Each region must first hear from the other.
-		wantRoute(w, beijing, admin.RoutePairTopics)
-		wantRoute(w, shanghai, admin.RouteInbox)
-		w.PayAndHold(fuzhou, w.Niece)
-		w.Bus.Cut(federation.Inbox(beijing))
-		w.Bus.Cut(federation.Inbox(fuzhou))
-		keepPaying(w, 10)
-	})
-}
-
-// TestBackupFromBeforeTheChangeover: Shanghai has paid a lost request through its pair topic, which
-// nobody reads any more, and it does not respond. The inbox alone must not count as a complete record of what it has
-// paid, or the father would pay the retry.
-func TestBackupFromBeforeTheChangeover(t *testing.T) {
+// TestBackupFromTheTimeOfPairTopics: a silent peer may have paid lost requests through its pair topic. The
+// inbox alone must then not count as a complete record of what it has paid.
+func TestBackupFromTheTimeOfPairTopics(t *testing.T) {
 	t.Parallel()
-	restoretest.With(t, true, true, func(w *restoretest.LostRegion) {
-		_, err := w.Regions[beijing].MakeGrant(w.T.Context(), w.Father, w.Niece)
-		w.Must(err)
-		w.TakeBackup()
-		w.Pay(beijing, w.Niece, "lost", "70.00")
-		for i := range w.Data.Members {
-			w.Data.Members[i].Protocol = federation.ProtocolInbox
-		}
-		w.Must(w.UpdateDirectory(w.T.Context()))
-		passTime(5 * time.Second)
-		w.Data.Pairs = nil
-		w.Must(w.UpdateDirectory(w.T.Context()))
-		w.RestoreBeijing()
-		w.Put(beijing, &ledger.SetDirectory{Signed: w.Directory.Signed()})
-		w.Bus.Cut(federation.Lane{From: beijing, To: shanghai})
-		w.BeginUnheard()
-		w.Finish()
-		passTime(time.Minute)
-		_, err = w.Request(beijing, w.Niece, "lost", "70.00")
-		w.WantCode(err, code.RegionRecovering)
-		w.WantSpent(shanghai, 70_00, 0)
-		w.WantSpent(beijing, 0, 0)
-	})
+	readPairTopic := func(w *restoretest.LostRegion) { w.Put(beijing, &ledger.Deliver{Peer: shanghai, NextOffset: 256}) }
+	for name, c := range map[string]struct {
+		before     func(w *restoretest.LostRegion)
+		isComplete bool
+	}{
+		"only the inbox":   {func(*restoretest.LostRegion) {}, true},
+		"a stored offset":  {readPairTopic, false},
+		"a later delivery": {func(w *restoretest.LostRegion) { readPairTopic(w); w.Pay(beijing, w.Niece, "new", "1.00") }, true},
+		"no secret yet": {func(w *restoretest.LostRegion) {
+			w.Bus.Cut(federation.Lane{From: shanghai, To: beijing})
+			setProtocols(w.ThreeRegions, federation.ProtocolWallet)
+			setProtocols(w.ThreeRegions, federation.ProtocolInbox)
+		}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			restoretest.With(t, true, true, func(w *restoretest.LostRegion) {
+				passTime(2 * time.Second)
+				c.before(w)
+				w.TakeBackup()
+				w.Bus.Cut(federation.Lane{From: beijing, To: shanghai})
+				w.RestoreBeijing()
+				w.Begin()
+				if got := w.Regions[beijing].Ledger.InForce().History.Opaque; slices.Contains(got, shanghai) == c.isComplete {
+					t.Errorf("these peers may have paid any request: %v", got)
+				}
+			})
+		})
+	}
 }

@@ -17,6 +17,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/clearing"
+	"gongji/gateway/internal/settlement/rounds"
 	"gongji/gateway/internal/simtest/regiontest"
 	"gongji/gateway/internal/support/record"
 )
@@ -149,7 +150,7 @@ func TestClearingOnce(t *testing.T) {
 		"a signature":  {func(to federation.Region, a ask) bool { return to == fuzhou && a.Sign != nil }, apart},
 		"the decision": {func(_ federation.Region, a ask) bool { return a.Keep != nil }, netted},
 		"the drop": {
-			func(to federation.Region, a ask) bool { return to == fuzhou && a.Sign != nil || a.Drop != "" }, netted,
+			func(to federation.Region, a ask) bool { return to == fuzhou && a.Sign != nil || a.Drop != "" }, apart,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -185,8 +186,7 @@ func TestClearingOnce(t *testing.T) {
 	}
 }
 
-// TestClearingRefusals: a dropped round is not decided, not kept without all signatures, and not signed again once its
-// days are cleared.
+// TestClearingRefusals: a dropped round is not decided, is not kept, and is not signed again once its days are cleared.
 func TestClearingRefusals(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
 		w.oweInChain()
@@ -209,8 +209,10 @@ func TestClearingRefusals(t *testing.T) {
 		w.clearNow(w.clearAt(fuzhou))
 		w.clearNow(w.clearAt(shanghai))
 		dropped.Signatures = make([]ledger.DaySignature, 3)
+		line := w.makeRound(ledger.ClearingLine{A: beijing, B: fuzhou, Month: dropped.Month, AToB: 10_00})
+		line.Signatures = make([]ledger.DaySignature, 2)
 		for want, ask := range map[clearing.Error]*ledger.ClearingAsk{
-			clearing.ErrBusy: {Sign: dropped}, clearing.ErrSignature: {Keep: dropped}, clearing.ErrForm: {Offer: w.first},
+			rounds.ErrDiffers: {Sign: dropped}, clearing.ErrSignature: {Keep: line}, clearing.ErrForm: {Keep: dropped},
 		} {
 			var tell ledger.ClearingTell
 			data, err := w.clearAt(beijing).Ask(t.Context(), fuzhou, record.Encode(ask))
@@ -235,7 +237,7 @@ func TestClearingAfterRestores(t *testing.T) {
 		bj, sh := w.Regions[beijing].Group.Backup(), w.Regions[shanghai].Group.Backup()
 		w.oweOn(w.first-1, beijing, shanghai, 10_00)
 		w.clearNow(w.clearAt(beijing))
-		for _, lane := range append(w.Directory.Lanes(beijing), w.Directory.Lanes(shanghai)...) {
+		for _, lane := range w.Directory.Routes(beijing) {
 			w.Bus.Trim(lane, len(w.Bus.Records(lane)))
 		}
 		w.Must(errors.Join(w.Restore(t.Context(), beijing, bj), w.Restore(t.Context(), shanghai, sh)))

@@ -17,7 +17,7 @@ import (
 func (s *Exchange) Reconciler() *reconcile.Reconciler {
 	return &reconcile.Reconciler{
 		Self: s.Self, Log: s.Log, Ledger: s.Ledger, Sealer: s.Sealer, Core: s.Core, Ask: s.askDay, Now: s.Now,
-		Audit: s.Audit, Logger: s.Logger, Chains: &s.chains, Protocol: s.PeerProtocol, FindGap: s.Repairer().FindGap,
+		Audit: s.Audit, Logger: s.Logger, Chains: &s.chains, FindGap: s.Repairer().FindGap,
 		ListLostPremiums: s.Repairer().ListLostPremiums,
 	}
 }

@@ -16,7 +16,6 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/serving/exchange"
 	"gongji/gateway/internal/settlement/reconcile"
 	"gongji/gateway/internal/simtest/regiontest"
 	"gongji/gateway/internal/simtest/restoretest"
@@ -37,11 +36,8 @@ func withDays(t *testing.T, act func(t *testing.T, w *days)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := &days{first: date.Of(time.Now())}
-		timing := exchange.DefaultTiming()
-		timing.Heartbeat, timing.Unreachable = 20*time.Second, time.Minute
 		f, err := regiontest.New(regiontest.Config{
-			NoInboxes: true,
-			Timing:    timing, Clock: func() time.Time { return time.Now().Add(time.Duration(w.ahead.Load())) },
+			ListsPairs: true, Clock: func() time.Time { return time.Now().Add(time.Duration(w.ahead.Load())) },
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -154,7 +150,7 @@ func TestDaysAfterRestores(t *testing.T) {
 		newer := w.Regions[shanghai].Group.Backup()
 		w.jumpHours(24)
 		w.closeDay(w.first)
-		for _, lane := range w.Directory.Lanes(beijing) {
+		for _, lane := range w.Directory.Routes(beijing) {
 			w.Bus.Trim(lane, len(w.Bus.Records(lane)))
 		}
 		w.Must(w.Restore(ctx, beijing, older))
@@ -181,7 +177,7 @@ func TestDayHealsByMessages(t *testing.T) {
 		backup := w.Regions[beijing].Group.Backup()
 		w.ConfirmPayment(shanghai, decided)
 		passTime(2 * time.Second)
-		for _, lane := range w.Directory.Lanes(beijing) {
+		for _, lane := range w.Directory.Routes(beijing) {
 			w.Bus.Trim(lane, len(w.Bus.Records(lane)))
 		}
 		w.Must(w.Restore(t.Context(), beijing, backup))

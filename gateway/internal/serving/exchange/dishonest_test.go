@@ -84,7 +84,7 @@ func TestRegionCodeCannotHideLines(t *testing.T) {
 		_, err := w.at(fuzhou).CloseDay(t.Context(), beijing, oct) // an empty day
 		w.Must(err)
 		passTime(time.Second)
-		due := w.askAsFuzhou(beijing, &ledger.ClearingAsk{Offer: dec}).Lines[0]
+		due := w.listOffer(beijing)[0]
 		code := fmt.Sprintf("%s owes 0, %s owes %d\n1999-11 days 00000000: %s owes %d, %s owes 0\n"+
 			"1999-12 days 00000000: %s", beijing, fuzhou, big, beijing, big, fuzhou, beijing)
 		shown := w.makeRound(due, ledger.ClearingLine{A: federation.Region(code), B: fuzhou, Month: oct})
@@ -115,7 +115,7 @@ func TestPaidRoundCannotBeRejected(t *testing.T) {
 			return
 		}
 		passTime(time.Second)
-		offered := w.askAsFuzhou(shanghai, &ledger.ClearingAsk{Offer: w.clearAt(fuzhou).FindLastMonth()}).Lines
+		offered := w.listOffer(shanghai)
 		t.Errorf("a round that is paid and received was rejected, and Shanghai offers again: %+v", offered)
 	})
 }
@@ -125,7 +125,7 @@ func TestPaidRoundCannotBeRejected(t *testing.T) {
 func TestConfirmationReopensRejectedRound(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
 		w.oweOn(w.first-1, beijing, fuzhou, 10_00)
-		w.clearNow(w.clearAt(beijing))
+		w.clearInLineRound(beijing)
 		id := w.wantTransfers("11>35 10.00 due", beijing).Rounds[0].ID
 		paid, err := w.clearAt(beijing).PlanConfirmation(t.Context(), id, fuzhou, 10_00, "bank")
 		w.Must(err)
@@ -144,10 +144,9 @@ func TestConfirmationReopensRejectedRound(t *testing.T) {
 func TestObjectionBeyondStoredRounds(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
 		w.oweInChain()
-		month := w.clearAt(fuzhou).FindLastMonth()
 		pair := func() *ledger.Round { // only the line of Shanghai and Fuzhou
 			passTime(time.Second)
-			lines := w.askAsFuzhou(shanghai, &ledger.ClearingAsk{Offer: month}).Lines
+			lines := w.listOffer(shanghai)
 			r := w.makeRound(lines[len(lines)-1])
 			tell := w.askAsFuzhou(shanghai, &ledger.ClearingAsk{Sign: r})
 			id, value, err := w.Regions[fuzhou].Sealer.Sign([]byte(roundText(r)))
@@ -309,7 +308,7 @@ func TestThirdRegionCannotBlockAPair(t *testing.T) {
 			w.jumpHours(23)
 			w.askAsFuzhou(beijing, &ledger.ClearingAsk{Drop: r.ID})
 		}
-		due := w.askAsFuzhou(beijing, &ledger.ClearingAsk{Offer: w.clearAt(fuzhou).FindLastMonth()}).Lines
+		due := w.listOffer(beijing)
 		if w.askAsFuzhou(beijing, &ledger.ClearingAsk{Sign: w.makeRound(due...)}).Refusal == "" {
 			t.Error("Beijing signs a third round")
 		}

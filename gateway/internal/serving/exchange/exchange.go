@@ -8,8 +8,8 @@
 //
 // The main files, by feature:
 //
-//   - Peers and their routes: peer.go, worker.go, greeting.go.
-//   - Messages: send.go, resend.go, pace.go, receive.go, intake.go, protocol.go, budget.go.
+//   - Peers: peer.go, worker.go, greeting.go.
+//   - Messages: send.go, resend.go, pace.go, receive.go, intake.go, budget.go.
 //   - The inbox: inbox.go, inboxstate.go.
 //   - Recovery after a restore: recovery.go, linkrecovery.go, leftovers.go, inboxscan.go.
 //   - Queries: query.go, serve.go, lookup.go, statement.go, trace.go.
@@ -46,24 +46,21 @@ import (
 
 // Timing has the waits of the leader's work. The deadlines of payments and holds are in packages payment and hold.
 type Timing struct {
-	Resend      time.Duration // after so long without a new ack, unacked messages are sent again
-	Heartbeat   time.Duration // on a pair topic on which nothing else was sent
-	Unreachable time.Duration // a peer without an inbox is unreachable after so long a silence
-	Query       time.Duration // a query is given up, and an inbox peer is unreachable, after so long
-	QueryAgain  time.Duration // a query without an answer is asked again, and a silent inbox peer is probed
-	AckDelay    time.Duration // an ack waits so long for a parcel that carries it
-	AckLinger   time.Duration // a received ack that no message brought is written to the log after so long
-	CoreCall    time.Duration // one call to a core system outside
-	SweepFrom   time.Duration // the daily sweep of grants begins so long after midnight in Beijing
-	SweepRate   int           // grants that the sweep looks at in a second
-	UnknownMax  int           // consecutive sweeps after which the grants of an unknown or uninsured person end
+	Resend     time.Duration // after so long without a new ack, unacked messages are sent again
+	Query      time.Duration // a query is given up, and its peer is unreachable, after so long
+	QueryAgain time.Duration // a query without an answer is asked again, and a silent peer is probed
+	AckDelay   time.Duration // an ack waits so long for a parcel that carries it
+	AckLinger  time.Duration // a received ack that no message brought is written to the log after so long
+	CoreCall   time.Duration // one call to a core system outside
+	SweepFrom  time.Duration // the daily sweep of grants begins so long after midnight in Beijing
+	SweepRate  int           // grants that the sweep looks at in a second
+	UnknownMax int           // consecutive sweeps after which the grants of an unknown or uninsured person end
 }
 
 // DefaultTiming fits regions a country apart.
 func DefaultTiming() Timing {
 	return Timing{
-		Resend: time.Second, Heartbeat: time.Second, Unreachable: 5 * time.Second,
-		Query: 3 * time.Second, QueryAgain: time.Second,
+		Resend: time.Second, Query: 3 * time.Second, QueryAgain: time.Second,
 		AckDelay: 50 * time.Millisecond, AckLinger: 200 * time.Millisecond,
 		CoreCall: 5 * time.Second, SweepRate: 700, UnknownMax: 30,
 	}
@@ -99,8 +96,6 @@ type Deps struct {
 	Archives archive.Folder
 	// NewLaneSealer makes a Sealer that wraps one secret for several parcels of one peer; nil: Sealer is used.
 	NewLaneSealer func() federation.Sealer
-	// PairTopics lists the peers with which this region keeps pair topics although both read an inbox.
-	PairTopics []string
 	// HadKeyOutage reports whether this node's keys are unavailable, or were within the given time. It is optional.
 	HadKeyOutage func(within time.Duration) bool
 	// HadKeyTrouble also reports single calls that have failed or stalled, which precede an outage. It is optional.
@@ -134,7 +129,6 @@ type term struct {
 	spawn       func(run func(context.Context) error) bool // starts a goroutine, unless the term has ended
 	inbox       inbox
 	presence    presence
-	busContact  busContact
 	entries     entryClock
 	ended       <-chan struct{}
 	peers       map[federation.Region]*peer
@@ -162,7 +156,7 @@ const (
 	pendingMax     = 8192 // queries without an answer
 )
 
-// ErrUnreachable: the region has not been heard of for a while, or did not answer a query.
+// ErrUnreachable: the region has not responded to a probe or to a query.
 var ErrUnreachable = errors.New("exchange: region unreachable")
 
 // ErrNotLeading: this node does not lead, so it asks nobody.

@@ -12,12 +12,11 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/leader"
-	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 	"gongji/gateway/internal/simtest/restoretest"
 )
 
-// blindBus gives Beijing the records of Shanghai's lane before an offset, then some empty results, then some errors,
+// blindBus gives Beijing the records of its inbox before an offset, then some empty results, then some errors,
 // and then the rest.
 type blindBus struct {
 	federation.Bus
@@ -36,7 +35,7 @@ func (b *blindBus) Publish(ctx context.Context, l federation.Lane, value []byte)
 }
 
 func (b *blindBus) Fetch(ctx context.Context, l federation.Lane, offset int64) ([]federation.Record, int64, error) {
-	if l != (federation.Lane{From: shanghai, To: beijing}) {
+	if l != federation.Inbox(beijing) {
 		return b.Bus.Fetch(ctx, l, offset)
 	}
 	if offset < b.from {
@@ -67,7 +66,7 @@ type blindScan struct {
 	publishesFor  time.Duration
 	hangsFor      time.Duration // 0: an hour
 	resend        time.Duration // 0: the default
-	ahead         time.Duration // the reader first gets a heartbeat that is dated so far ahead
+	ahead         time.Duration // the reader first gets a parcel that is dated so far ahead
 }
 
 // retryAfterBlindScan is TestPaymentMadeTwiceRaisesAlarm, except that Kafka loses nothing.
@@ -80,11 +79,11 @@ func retryAfterBlindScan(t *testing.T, scan blindScan) {
 		w.Must(err)
 		w.TakeBackup()
 		if scan.ahead > 0 {
-			var heartbeat []byte
-			heartbeat, err = w.PackParcel(shanghai, federation.Content{To: beijing, Epoch: 1, Time: time.Now().Add(scan.ahead)})
+			var parcel []byte
+			parcel, err = w.PackParcel(shanghai, federation.Content{To: beijing, Epoch: 1, Time: time.Now().Add(scan.ahead)})
 			w.Must(err)
-			w.Bus.Inject(lane, heartbeat)
-			bus.from = int64(len(w.Bus.Records(lane)))
+			w.Must(w.PublishParcel(ctx, lane, parcel))
+			bus.from = int64(len(w.Bus.Records(federation.Inbox(beijing))))
 		}
 		paid := w.Pay(beijing, w.Niece, "lost", "70.00")
 		_, _, err = w.Regions[shanghai].Service.RevokeGrant(ctx, regiontest.RequestKey("revoke"),
@@ -92,7 +91,7 @@ func retryAfterBlindScan(t *testing.T, scan blindScan) {
 		w.Must(err)
 		passTime(3 * time.Second)
 		w.Bus.Cut(federation.Lane{From: beijing, To: shanghai})
-		w.RestoreBeijing() // no lane is read until the recovery begins
+		w.RestoreBeijing() // the inbox is not read until the recovery begins
 		bus.hangsFrom = time.Now().Add(scan.publishesFor)
 		bus.hangsUntil = bus.hangsFrom.Add(cmp.Or(scan.hangsFor, time.Hour))
 		x := w.Regions[beijing].Exchange
@@ -120,38 +119,5 @@ func TestBlindScanDoesNotEnd(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) { retryAfterBlindScan(t, scan) })
-	}
-}
-
-// After a changeover to inboxes, only silence shows the end of a peer's old topic. The peer may respond long before
-// that, or it may be impossible to send it anything.
-func TestPeerIsScannedAfterAChangeover(t *testing.T) {
-	for _, hasKey := range []bool{true, false} {
-		restoretest.With(t, true, true, func(w *restoretest.LostRegion) {
-			w.Pay(beijing, w.Niece, "on the pair topic", "1.00")
-			for i := range w.Data.Members {
-				w.Data.Members[i].Protocol = federation.ProtocolInbox
-			}
-			w.Must(w.UpdateDirectory(w.T.Context()))
-			passTime(10 * time.Second)
-			for _, m := range w.Data.Members {
-				for k := range m.Keys {
-					m.Keys[k].Revoked = !hasKey && m.Code == shanghai && m.Keys[k].Use == federation.UseSeal
-				}
-			}
-			w.Must(w.UpdateDirectory(w.T.Context()))
-			w.TakeBackup()
-			w.RestoreBeijing()
-			w.Begin()
-			passTime(10 * time.Second)
-			x := w.Regions[beijing].Exchange
-			s, err := leader.ReadOwnState(x.Log, x.Ledger, func(v ledger.View) (ledger.Source, error) {
-				return v.Source(shanghai)
-			})
-			w.Must(err)
-			if isRead := !s.Rebuilt.IsZero(); !s.Scanned || isRead != hasKey {
-				w.T.Errorf("the peer has a key: %v, is read: %v, is scanned: %v", hasKey, isRead, s.Scanned)
-			}
-		})
 	}
 }

@@ -1,7 +1,7 @@
 package exchange
 
 // This file sends and receives greetings. A greeting hands over the secret of the sender's inbox, and shows that the
-// sender is running. Peers that read an inbox exchange greetings when needed, instead of heartbeats.
+// sender is running. Peers exchange greetings only when needed, so idle pairs cost almost nothing.
 
 import (
 	"bytes"
@@ -38,7 +38,6 @@ type contact struct {
 	probeWait time.Duration // between the last two probes
 	offerDue  bool
 	greeted   time.Time // when the last greeting was started
-	laneProbe time.Time // when the last probe on the pair topic was started
 	greeting  bool      // a greeting is being published
 	failure   failureLog
 }
@@ -78,7 +77,7 @@ func (t *term) expectResponse(p *peer, now time.Time) {
 }
 
 // noteResponse ends the probes of a peer that has just been heard, unless its secret is still missing.
-func (t *term) noteResponse(p *peer, onLane bool, now time.Time) {
+func (t *term) noteResponse(p *peer, now time.Time) {
 	next := now.Add(idleProbe - time.Duration(t.randomBelow(int64(idleProbeJitter))))
 	p.mu.Lock()
 	c := &p.contact
@@ -86,40 +85,36 @@ func (t *term) noteResponse(p *peer, onLane bool, now time.Time) {
 	if c.asked = (time.Time{}); c.secret != nil {
 		c.probeAt, c.probeWait = next, 0
 	}
-	if onLane {
-		p.route.laneHeard = now
-	}
 	p.mu.Unlock()
 	if wasSilent {
 		p.sender.wake() // its resends were slowed down
 	}
 }
 
-// isSilent reports whether an inbox peer has owed a response for Timing.Query. p.mu must be held.
+// isSilent reports whether a peer has owed a response for Timing.Query. p.mu must be held.
 func (t *term) isSilent(p *peer, now time.Time) bool {
-	return p.route.byInbox && !p.contact.asked.IsZero() && now.Sub(p.contact.asked) >= t.s.Timing.Query
+	return !p.contact.asked.IsZero() && now.Sub(p.contact.asked) >= t.s.Timing.Query
 }
 
-// IsReachable reports whether a region is expected to respond. A peer with an inbox is reachable until it has owed a
-// response for Timing.Query. Any other peer is reachable while its heartbeats arrive. A new leader has not listened for
-// long enough yet, so at first it counts every region as reachable. So does a node that does not lead.
+// IsReachable reports whether a region is expected to respond. A peer is reachable until it has owed a response for
+// Timing.Query. A new leader has not listened for that long yet, so at first it counts every region as reachable. So
+// does a node that does not lead.
 func (s *Exchange) IsReachable(region federation.Region) bool {
 	t := s.term.Load()
 	if region == s.Self || t == nil {
 		return true
 	}
 	now := s.Now()
-	listened := now.Sub(t.listeningSince(now))
+	if now.Sub(t.listeningSince(now)) < s.Timing.Query {
+		return true
+	}
 	p := t.peer(region)
 	if p == nil {
-		return listened < s.Timing.Unreachable
+		return false
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.route.byInbox {
-		return listened < s.Timing.Query || !t.isSilent(p, now)
-	}
-	return min(now.Sub(p.lastHeard), listened) < s.Timing.Unreachable
+	return !t.isSilent(p, now)
 }
 
 // offerSecret sends the peer its secret, unless it was greeted within the given time.
@@ -151,8 +146,8 @@ func (t *term) greetPeers(ctx context.Context) error {
 	return nil
 }
 
-// greetIfDue starts a probe or an offer. Greetings have their own goroutines, so that a topic that is missing cannot
-// delay the parcels on the other route.
+// greetIfDue starts a probe or an offer. Greetings have their own goroutines, so that a missing inbox delays no
+// other peer's greeting.
 func (t *term) greetIfDue(p *peer, now time.Time) {
 	if t.s.lacksKeys() {
 		return
@@ -161,17 +156,8 @@ func (t *term) greetIfDue(p *peer, now time.Time) {
 	defer p.mu.Unlock()
 	c, again := &p.contact, t.s.Timing.QueryAgain
 	probe := !now.Before(c.probeAt) || c.probeAt.Sub(now) > idleProbe // the clock may have been set back
-	if !p.route.byInbox || !probe && !c.offerDue && !p.isolated || !t.s.Ledger.InForce().IsPeer(p.region) {
-		return
-	}
-	if p.isolated && !t.sendsOnLane(p, now) && now.Sub(c.laneProbe).Abs() >= probeBackoff*again {
-		c.laneProbe = now
-		t.spawn(func(ctx context.Context) error {
-			_ = t.sendGreeting(ctx, p, federation.Answer, true) // the check of the bus reports a missing topic
-			return nil
-		})
-	}
-	if c.greeting || !probe && (!c.offerDue || now.Sub(c.greeted).Abs() < again/10) {
+	offer := c.offerDue && now.Sub(c.greeted).Abs() >= again/10
+	if c.greeting || !probe && !offer || !t.s.Ledger.InForce().IsPeer(p.region) {
 		return
 	}
 	class := federation.Answer
@@ -183,7 +169,7 @@ func (t *term) greetIfDue(p *peer, now time.Time) {
 	}
 	c.greeting, c.greeted, c.offerDue = true, now, false
 	t.spawn(func(ctx context.Context) error {
-		err := t.sendGreeting(ctx, p, class, false)
+		err := t.sendGreeting(ctx, p, class)
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if c.greeting = false; ctx.Err() == nil {
@@ -194,7 +180,7 @@ func (t *term) greetIfDue(p *peer, now time.Time) {
 }
 
 // sendGreeting publishes one greeting. A failure to publish is not returned, because the bus logs it.
-func (t *term) sendGreeting(ctx context.Context, p *peer, class federation.Class, onLane bool) error {
+func (t *term) sendGreeting(ctx context.Context, p *peer, class federation.Class) error {
 	secret, _ := t.inbox.secrets.derive(t.s.MAC, p.region)
 	link, err := t.s.readLink(p.region)
 	if err != nil || secret == nil {
@@ -210,7 +196,7 @@ func (t *term) sendGreeting(ctx context.Context, p *peer, class federation.Class
 	}
 	ctx, cancel := context.WithTimeout(ctx, t.s.Timing.Query)
 	defer cancel()
-	if t.publishRecord(ctx, p, parcel, onLane) == nil {
+	if t.publishRecord(ctx, p, parcel) == nil {
 		t.s.Metrics.countParcel(p.region, "out", 0)
 	}
 	return nil

@@ -34,7 +34,7 @@ const joining = regiontest.Joining
 
 func passTime(d time.Duration) { regiontest.PassTime(d) }
 
-// fakePeer is a federation of Shanghai, which runs, and Beijing, which the test plays on their pair topics.
+// fakePeer is a federation of Shanghai, which runs, and Beijing, which the test plays.
 type fakePeer struct {
 	*regiontest.Federation
 
@@ -51,7 +51,7 @@ func withFakePeer(t *testing.T, c regiontest.Config, act func(t *testing.T, p *f
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c.Codes, c.Absent = []federation.Region{shanghai}, []federation.Region{beijing}
-		c.NoInboxes = true
+		c.ListsPairs = true
 		f, err := regiontest.New(c)
 		if err != nil {
 			t.Fatal(err)
@@ -64,8 +64,12 @@ func withFakePeer(t *testing.T, c regiontest.Config, act func(t *testing.T, p *f
 	})
 }
 
+// waitForLeader responds to the leader's probe, so that Beijing counts as reachable and is not probed again.
 func (p *fakePeer) waitForLeader() {
 	passTime(joining)
+	greeting := federation.Message{Class: federation.Answer, Body: federation.Greeting(make([]byte, federation.HashSize))}
+	p.sendParcel(federation.Content{Messages: []federation.Message{greeting}})
+	passTime(2 * time.Second) // The secret is stored.
 	p.sentParcels()
 }
 
@@ -171,7 +175,14 @@ func (p *fakePeer) ackFor(number uint64) federation.Ack {
 }
 
 // sendParcel puts a parcel of Beijing's on the bus.
-func (p *fakePeer) sendParcel(c federation.Content) { p.Bus.Inject(inLane(), p.packParcel(c)) }
+func (p *fakePeer) sendParcel(c federation.Content) { p.publish(p.packParcel(c)) }
+
+func (p *fakePeer) publish(parcel []byte) {
+	p.t.Helper()
+	if err := p.PublishParcel(p.t.Context(), inLane(), parcel); err != nil {
+		p.t.Fatal(err)
+	}
+}
 
 func (p *fakePeer) linkRecord() ledger.LinkRecord {
 	p.t.Helper()

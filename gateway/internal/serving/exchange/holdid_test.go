@@ -35,8 +35,8 @@ func withOddOrigin(t *testing.T, act func(w *oddOrigin)) {
 			Sim: adaptertest.NewCoreWith(adaptertest.SimOptions{Clock: time.Now, Claims: both}),
 		}
 		f, err := regiontest.New(regiontest.Config{
-			NoInboxes: true,
-			Codes:     []federation.Region{beijing, shanghai, fuzhou}, Absent: []federation.Region{guangzhou},
+			ListsPairs: true,
+			Codes:      []federation.Region{beijing, shanghai, fuzhou}, Absent: []federation.Region{guangzhou},
 			Cores: map[federation.Region]adapters.Core{beijing: w.Sim},
 		})
 		w.ThreeRegions = &restoretest.ThreeRegions{
@@ -74,7 +74,7 @@ func (w *oddOrigin) sendBody(body *wirepb.Body) {
 	if body.GetHoldRequest() == nil {
 		who = nil
 	}
-	w.Bus.Inject(w.laneTo(beijing), w.record(beijing, federation.Numbered, body, who))
+	w.publish(w.laneTo(beijing), w.record(beijing, federation.Numbered, body, who))
 	passTime(2 * time.Second)
 }
 

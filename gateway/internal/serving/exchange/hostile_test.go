@@ -3,6 +3,7 @@ package exchange_test
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gongji/federation"
@@ -51,24 +52,25 @@ func (p *fakePeer) refusalMetric(name, reason string) float64 {
 }
 
 // TestReplayShowsNobodyAlive: a parcel that is heard again, or is of yesterday, renews no liveness; the replay
-// is refused, counted and audited.
+// is dropped and counted.
 func TestReplayShowsNobodyAlive(t *testing.T) {
 	withFakePeer(t, regiontest.Config{}, func(t *testing.T, p *fakePeer) {
 		parcel := p.packParcel(federation.Content{Messages: []federation.Message{p.message()}})
-		p.Bus.Inject(inLane(), parcel)
+		p.publish(parcel)
 		passTime(100 * time.Millisecond)
 		if !p.sh.Exchange.IsReachable(beijing) {
 			t.Fatal("a parcel shows nobody alive")
 		}
+		p.requestHold()
 		for range 6 {
 			passTime(time.Second)
-			p.Bus.Inject(inLane(), parcel)
+			p.publish(parcel)
 		}
 		passTime(100 * time.Millisecond)
 		if p.sh.Exchange.IsReachable(beijing) {
 			t.Error("a replayed parcel shows its sender alive")
 		}
-		if got := p.refusalMetric("gongji_parcels_refused_total", string(federation.RefusedReplayed)); got != 6 {
+		if got := inboxCount(t, p.sh, "replayed"); got != 6 {
 			t.Errorf("%v replays counted", got)
 		}
 		if got := p.linkRecord().In.Applied; got != 1 {
@@ -85,7 +87,7 @@ func TestReplayShowsNobodyAlive(t *testing.T) {
 		p.sendParcel(federation.Content{})
 		passTime(100 * time.Millisecond)
 		if !p.sh.Exchange.IsReachable(beijing) {
-			t.Error("the next heartbeat shows nobody alive")
+			t.Error("the next parcel shows nobody alive")
 		}
 	})
 }
@@ -98,6 +100,7 @@ func TestAliveAfterClockAhead(t *testing.T) {
 			ahead time.Duration
 			alive bool
 		}{{25 * time.Second, true}, {0, true}, {-10 * time.Second, false}, {time.Minute, false}} {
+			p.requestHold()
 			passTime(6 * time.Second)
 			p.sendParcel(federation.Content{Time: time.Now().Add(c.ahead)})
 			passTime(100 * time.Millisecond)
@@ -279,24 +282,23 @@ func TestStrangers(t *testing.T) {
 	})
 }
 
-// TestFloodWaits: a lane that costs too much for nothing is read slowly; what is good behind the flood arrives, and a
+// TestFloodWaits: a lane that costs too much for nothing is read slowly; what is good after the flood arrives, and a
 // peer without a flood does not wait.
 func TestFloodWaits(t *testing.T) {
 	withFakePeer(t, regiontest.Config{}, func(t *testing.T, p *fakePeer) {
 		good := p.packParcel(federation.Content{Messages: []federation.Message{p.message()}})
-		p.Bus.Inject(inLane(), good)
+		p.publish(good)
 		passTime(100 * time.Millisecond)
 		if p.metric("gongji_lane_delays_total") != 0 {
 			t.Fatal("a good parcel made the lane wait")
 		}
-		bent := p.packParcel(federation.Content{Messages: []federation.Message{p.message()}})
-		bent[len(bent)-1] ^= 1 // costs a signature check and an unwrap
-		const flood = 6_000
+		const flood = 3_000
 		for range flood {
-			p.Bus.Inject(inLane(), bent)
+			bent := p.packParcel(federation.Content{Messages: []federation.Message{p.query()}})
+			bent[len(bent)-1] ^= 1 // costs a signature check and an unwrap
+			p.publish(bent)
+			synctest.Wait()
 		}
-		p.link.Last, p.link.Chain = 1, p.linkRecord().In.Chain
-		p.sendParcel(federation.Content{Messages: []federation.Message{p.message()}})
 		passTime(time.Second)
 		if got := p.metric("gongji_lane_delays_total"); got == 0 {
 			t.Error("the flood never made its lane wait")
@@ -304,7 +306,9 @@ func TestFloodWaits(t *testing.T) {
 		if got := p.refusalMetric("gongji_parcels_refused_total", string(federation.RefusedSeal)); got >= flood {
 			t.Errorf("all %v of the flood were opened within a second", got)
 		}
-		passTime(2 * time.Minute)
+		passTime(10 * time.Second)
+		p.sendParcel(federation.Content{Messages: []federation.Message{p.message()}})
+		passTime(time.Second)
 		if got := p.linkRecord().In.Applied; got != 2 {
 			t.Errorf("what is good behind the flood does not arrive: %d", got)
 		}

@@ -6,6 +6,8 @@ package exchange
 import (
 	"bytes"
 	"context"
+	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -89,7 +91,7 @@ func (t *term) runInbox(ctx context.Context) error {
 	}
 	t.spawn(t.greetPeers)
 	t.spawn(t.storeInbox)
-	t.readTopic(ctx, federation.Inbox(t.s.Self), offset, &in.scan.leftovers, func(rec federation.Record) {
+	t.readInbox(ctx, offset, func(rec federation.Record) {
 		in.position.hold(rec.Offset)
 		if result := t.sortRecord(ctx, rec); result != "" {
 			t.endRecord(rec.Offset, result)
@@ -97,6 +99,43 @@ func (t *term) runInbox(ctx context.Context) error {
 		in.position.advance(rec.Offset + 1)
 	})
 	return nil
+}
+
+// readInbox passes each record to take, in order, until ctx ends. It retries after every error of the bus. If Kafka has
+// lost data, it reads the inbox again from the start, which is safe because no message is applied twice.
+func (t *term) readInbox(ctx context.Context, offset int64, take func(federation.Record)) {
+	name := string(t.s.Self) // The inbox has no single sender, so logs and metrics show this region's own code.
+	failing := false
+	for ctx.Err() == nil {
+		records, next, err := t.s.Bus.Fetch(ctx, federation.Inbox(t.s.Self), offset)
+		switch {
+		case errors.Is(err, federation.ErrRewound):
+			t.s.Logger.ErrorContext(ctx, "Kafka has lost data; reading the inbox again from its start",
+				slog.String("peer", name), slog.Int64("offset", offset))
+			t.s.Metrics.rewinds.WithLabelValues(name).Inc()
+			t.inbox.scan.hasGap.Store(true)
+			offset = 0
+			continue
+		case ctx.Err() != nil:
+			continue
+		case err != nil:
+			if !failing {
+				t.s.Logger.WarnContext(ctx, "failed to read from Kafka; retrying",
+					slog.String("peer", name), slog.String("error", err.Error()))
+			}
+			failing = true
+			leader.Pause(ctx, busRetry)
+			continue
+		}
+		failing = false
+		if next-int64(len(records)) != offset {
+			t.inbox.scan.hasGap.Store(true)
+		}
+		for i := range records {
+			take(records[i])
+		}
+		offset = next
+	}
 }
 
 // endRecord counts a record that is not processed any further.
@@ -195,7 +234,7 @@ func (t *term) verifyUntagged(ctx context.Context) error {
 func (t *term) verifyRecord(ctx context.Context, item *inboxItem) string {
 	p := item.from
 	began := time.Now() // a wrong signature costs more than the estimate, because it gets a second opinion
-	opened, why := t.unpackWithKeys(ctx, p, nil, item.parcel.Value, item.read)
+	opened, why := t.unpackWithKeys(ctx, p, item.parcel.Value, item.read)
 	if why == notJudged {
 		t.inbox.budget.spend(t.s.Now(), costRepeat)
 		t.inbox.position.release(item.parcel.Offset)

@@ -111,7 +111,7 @@ func wantNoBlame(w *restoretest.ThreeRegions, at, peer federation.Region) {
 	}
 }
 
-// TestIdleInboxesAreQuiet: idle peers exchange one probe and one response in ten minutes, and use no pair topic.
+// TestIdleInboxesAreQuiet: idle peers exchange one probe and one response in ten minutes.
 func TestIdleInboxesAreQuiet(t *testing.T) {
 	withInboxes(t, regiontest.Config{}, func(w *restoretest.ThreeRegions) {
 		payWithoutDelay(w)
@@ -123,9 +123,6 @@ func TestIdleInboxesAreQuiet(t *testing.T) {
 		passTime(20 * time.Minute)
 		if n := count() - before; n < 4 || n > 6 {
 			t.Errorf("%d records in 20 minutes", n)
-		}
-		if n := len(w.Bus.Records(federation.Lane{From: beijing, To: fuzhou})); n > 0 {
-			t.Errorf("%d records on a pair topic", n)
 		}
 		if !w.Regions[beijing].Exchange.IsReachable(shanghai) {
 			t.Error("an idle peer is unreachable")

@@ -14,23 +14,6 @@ import (
 	"gongji/gateway/internal/simtest/restoretest"
 )
 
-// setProtocol gives every member a protocol in the next directory. A pair has an entry only if it needs one.
-func setProtocol(w *restoretest.LostRegion, protocol uint16) {
-	w.T.Helper()
-	w.Data.Pairs = nil
-	for i := range w.Data.Members {
-		a := &w.Data.Members[i]
-		a.Protocol = protocol
-		for _, b := range w.Data.Members {
-			if a.Code < b.Code && protocol < federation.ProtocolInbox {
-				w.Data.Pairs = append(w.Data.Pairs, federation.Pair{A: a.Code, B: b.Code, From: "1999-01-01"})
-			}
-		}
-	}
-	w.Must(w.UpdateDirectory(w.T.Context()))
-	passTime(10 * time.Second)
-}
-
 // loseShanghaisPayment takes a backup. Shanghai then pays a request, and its payer revokes her grant, so that a retry
 // would be offered only the father's.
 func loseShanghaisPayment(w *restoretest.LostRegion) {
@@ -59,34 +42,13 @@ func wantRetryToWait(w *restoretest.LostRegion) {
 	w.WantCode(err, code.RegionRecovering)
 }
 
-// TestBackupFromBeforeGoingBack: Shanghai has paid through the inbox, and the office has returned the pair
-// to its topics since. Those topics are not a complete record of what Shanghai has paid.
+// TestBackupFromBeforeGoingBack: Shanghai has paid through the inbox, and an authority on 0.6.0 has taken
+// the inboxes away since. Nothing can then show what Shanghai has paid.
 func TestBackupFromBeforeGoingBack(t *testing.T) {
 	t.Parallel()
-	restoretest.With(t, false, true, func(w *restoretest.LostRegion) {
+	restoretest.With(t, true, true, func(w *restoretest.LostRegion) {
 		loseShanghaisPayment(w)
-		setProtocol(w, federation.ProtocolWallet)
-		wantRetryToWait(w)
-	})
-}
-
-// TestBackupFromBeforeASecondChangeover: the secret from an earlier changeover does not show that the pair
-// used the inboxes at the time of the backup.
-func TestBackupFromBeforeASecondChangeover(t *testing.T) {
-	t.Parallel()
-	restoretest.With(t, false, true, func(w *restoretest.LostRegion) {
-		for _, r := range w.Regions {
-			r.Group.SetLeader(-1) // an idle day is cheap without leaders
-		}
-		passTime(25 * time.Hour)
-		for _, r := range w.Regions {
-			r.Group.SetLeader(0)
-		}
-		passTime(joining)
-		setProtocol(w, federation.ProtocolWallet)
-		w.WantRefunded(beijing, w.Pay(beijing, w.Niece, "on the pair topics", "1.00"), "back", 1_00)
-		loseShanghaisPayment(w)
-		setProtocol(w, federation.ProtocolInbox)
+		setProtocols(w.ThreeRegions, federation.ProtocolWallet)
 		wantRetryToWait(w)
 	})
 }

@@ -20,10 +20,10 @@ const scanWaitMax = 30 * time.Second
 // inboxScan reads the inbox from the backup's offset up to a marker that this leader publishes. A busy inbox has no
 // other reliable end, because any member can write records with any date.
 type inboxScan struct {
-	marker    []byte
-	running   atomic.Bool
-	end       atomic.Int64 // the offset after the marker; 0 until it has been read
-	leftovers leftovers    // only its gap is used, which concerns all peers
+	marker  []byte
+	running atomic.Bool
+	end     atomic.Int64 // the offset after the marker; 0 until it has been read
+	hasGap  atomic.Bool  // Kafka has deleted or lost records, which concerns all peers
 }
 
 func (s *inboxScan) begin(random func([]byte)) {
@@ -61,19 +61,10 @@ func (s *Exchange) findInboxOffset() (int64, bool, error) {
 	return offset, scans, err
 }
 
-// markInboxEnd publishes the marker until the reader has seen it. It also does so while a pair topic is silent, because
-// a region with an inbox may have nothing else for Kafka to confirm.
+// markInboxEnd publishes the marker until the reader has seen it.
 func (t *term) markInboxEnd(ctx context.Context) error {
-	isSilent := func(p *peer) bool { return t.s.isPending(p.region) && p.leftovers.isInSilence() }
-	for ; ctx.Err() == nil; leader.Pause(ctx, t.s.Timing.Resend) {
-		switch sent := time.Now(); {
-		case t.inbox.scan.isRunning() || slices.ContainsFunc(t.allPeers(), isSilent):
-			if t.s.Bus.Publish(ctx, federation.Inbox(t.s.Self), t.inbox.scan.marker) == nil { // the bus logs a failure
-				t.noteConfirmed(sent)
-			}
-		case len(t.s.Ledger.InForce().History.Pending) == 0:
-			return nil
-		}
+	for ; ctx.Err() == nil && t.inbox.scan.isRunning(); leader.Pause(ctx, t.s.Timing.Resend) {
+		_ = t.s.Bus.Publish(ctx, federation.Inbox(t.s.Self), t.inbox.scan.marker) // the bus logs a failure
 	}
 	return nil
 }
@@ -108,10 +99,5 @@ func (t *term) waitToScan(ctx context.Context, item *inboxItem) bool {
 func (t *term) hasScannedInbox() bool {
 	s := &t.inbox.scan
 	end := s.end.Load()
-	if end == 0 || t.inbox.position.firstOpen() < end {
-		return false
-	}
-	s.leftovers.mu.Lock()
-	defer s.leftovers.mu.Unlock()
-	return !s.leftovers.gap
+	return end != 0 && t.inbox.position.firstOpen() >= end && !s.hasGap.Load()
 }

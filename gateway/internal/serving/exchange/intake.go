@@ -27,7 +27,6 @@ const queryWindow = 30 * time.Second
 const (
 	refusedClass       = "class"           // a body that does not travel in that class
 	refusedPair        = "pair_closed"     // a query of a region that this one is not open with
-	refusedProtocol    = "protocol_old"    // see isOutdated
 	refusedStale       = "query_stale"     // a query of another time
 	refusedReplay      = "query_replayed"  // a query in a parcel so old that it may have been here before
 	refusedRate        = "query_rate"      // more queries than one peer may ask
@@ -51,24 +50,20 @@ func (t *term) refuseMessage(p *peer, reason, id string) {
 	p.budget.spend(t.s.Now(), costMessage)
 }
 
-// arrival is a parcel that is known to come from one peer, by its topic, its tag or its signature.
+// arrival is a parcel that is known to come from one peer, by its tag or its signature.
 type arrival struct {
 	federation.Record
 
-	laneSeen *federation.Seen   // of the pair topic; nil for the inbox, whose reader has detected replays
-	opened   *federation.Opened // set if the signature has been verified
-	age      federation.Age     // set by the inbox's reader
+	opened *federation.Opened // set if the signature has been verified
+	age    federation.Age     // set by the inbox's reader
 }
 
-func (a *arrival) isOnLane() bool { return a.laneSeen != nil }
-
 // unpackParcel verifies and decrypts a parcel of a peer, or returns why it is rejected.
-func (t *term) unpackParcel(p *peer, seen *federation.Seen, parcel []byte, now time.Time,
-) (*federation.Opened, federation.Refusal) {
+func (t *term) unpackParcel(p *peer, parcel []byte, now time.Time) (*federation.Opened, federation.Refusal) {
 	in := t.s.Ledger.InForce()
 	r := federation.Receiver{
 		Directory: in.Directory, Sealer: p.sealer, Lane: federation.Lane{From: p.region, To: t.s.Self}, Now: now,
-		Epoch: p.inEpoch.Load(), Seen: seen,
+		Epoch: p.inEpoch.Load(),
 	}
 	if in.History.IsPending(p.region) {
 		r.Epoch = 0 // parcels of old epochs are read as evidence, and never applied
@@ -94,36 +89,31 @@ func (t *term) openRecord(ctx context.Context, p *peer, a *arrival) {
 	now := t.s.Now()
 	if a.opened == nil {
 		var why federation.Refusal
-		if a.opened, why = t.unpackWithKeys(ctx, p, a.laneSeen, a.Value, now); a.opened == nil {
+		if a.opened, why = t.unpackWithKeys(ctx, p, a.Value, now); a.opened == nil {
 			t.refuseParcel(ctx, p, a, why)
 			return
 		}
 	}
 	h := &a.opened.Header
-	if a.isOnLane() {
-		a.age = a.laneSeen.Note(h, now)
-	}
-	if history := t.s.Ledger.InForce().History; history.IsPending(p.region) {
-		p.leftovers.takeMessages(a, t.s.Self, history.Began, now)
-	} else if h.Count == 0 && !p.excuseHeartbeat(h.Time, now) {
+	if t.s.isPending(p.region) {
+		p.leftovers.takeMessages(a.opened, t.s.Self, now)
+	} else if h.Count == 0 {
 		p.budget.spend(now, costRecord+costSignature)
 	}
 	greetings := t.takeGreetings(p, a.opened, a.age, now)
 	if p.noteLife(a.age, h, now) {
-		t.noteResponse(p, a.isOnLane(), now)
+		t.noteResponse(p, now)
 	}
 	p.ackTimer.noteAck(h.Ack.Epoch, h.Ack.Number)
 	t.s.Metrics.countParcel(p.region, "in", len(a.opened.Messages)-greetings)
 	t.dispatch(ctx, p, a)
 }
 
-// refuseParcel counts and audits a parcel that is not accepted. A peer that lacks heartbeats gets an offer, whose ack
-// tells it if it has lost its state.
+// refuseParcel counts and audits a parcel that is not accepted. A peer that uses an old epoch gets an offer, whose
+// ack tells it that it has lost its state.
 func (t *term) refuseParcel(ctx context.Context, p *peer, a *arrival, why federation.Refusal) {
 	if why == notJudged {
-		if !a.isOnLane() {
-			t.inbox.position.release(a.Offset)
-		}
+		t.inbox.position.release(a.Offset)
 		return
 	}
 	p.leftovers.noteRefusal(why)
@@ -147,7 +137,7 @@ func (p *peer) noteLife(age federation.Age, h *federation.Header, now time.Time)
 	if age == federation.Old || !dated.After(p.lastDated) || now.Sub(dated).Abs() > federation.LiveWindow {
 		return false
 	}
-	p.lastHeard, p.lastDated, p.protocol = now, dated, h.Protocol
+	p.lastHeard, p.lastDated = now, dated
 	if dated.After(now) {
 		p.lastDated = now
 	}
@@ -170,17 +160,13 @@ func (t *term) dispatch(ctx context.Context, p *peer, a *arrival) {
 		if _, greets := federation.ReadGreeting(m.Body); greets && m.Class != federation.Numbered {
 			continue
 		}
-		if isOutdated(&o.Header, m) {
-			t.refuseMessage(p, refusedProtocol, "")
-			continue
-		}
 		switch m.Class {
 		case federation.Query:
 			if ask := t.vetQuery(p, o, m, a.age); ask != nil {
 				queries = append(queries, peerQuery{m, ask})
 			}
 		case federation.Answer:
-			t.receiveAnswer(ctx, p, m, prove(i), a.isOnLane())
+			t.receiveAnswer(ctx, p, m, prove(i))
 		case federation.Numbered:
 			numbered = append(numbered, m)
 		}
@@ -199,7 +185,7 @@ func (t *term) dispatch(ctx context.Context, p *peer, a *arrival) {
 
 // queueForLog queues a parcel for the goroutine that writes it into the log.
 func (t *term) queueForLog(ctx context.Context, p *peer, parcel ledger.Parcel, a *arrival) {
-	if p.inbound.pushWaiting(ctx, inboundParcel{parcel, a.Offset + 1, a.isOnLane()}, len(a.Value)) {
+	if p.inbound.pushWaiting(ctx, inboundParcel{parcel, a.Offset}, len(a.Value)) {
 		p.deliverer.wake()
 	}
 }

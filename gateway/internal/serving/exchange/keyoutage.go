@@ -42,10 +42,10 @@ func (t *term) listeningSince(now time.Time) time.Time {
 
 // unpackWithKeys is unpackParcel. A parcel that is not judged is not acknowledged either, so the peer resends its
 // messages. Nobody resends what a recovery reads, so a recovery waits for the keys.
-func (t *term) unpackWithKeys(ctx context.Context, p *peer, seen *federation.Seen, parcel []byte, now time.Time,
+func (t *term) unpackWithKeys(ctx context.Context, p *peer, parcel []byte, now time.Time,
 ) (*federation.Opened, federation.Refusal) {
 	for try := 0; ; try++ {
-		opened, why := t.unpackParcel(p, seen, parcel, now)
+		opened, why := t.unpackParcel(p, parcel, now)
 		if why != notJudged || !t.s.isPending(p.region) {
 			return opened, why
 		}

@@ -19,7 +19,7 @@ func withThreeRegions(t *testing.T, act func(t *testing.T, w *restoretest.ThreeR
 	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f, err := regiontest.New(regiontest.Config{NoInboxes: true})
+		f, err := regiontest.New(regiontest.Config{ListsPairs: true})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -34,6 +34,11 @@ func (x *attacker) laneTo(to federation.Region) federation.Lane {
 	return federation.Lane{From: guangzhou, To: to}
 }
 
+func (x *attacker) publish(lane federation.Lane, parcel []byte) {
+	x.T.Helper()
+	x.Must(x.PublishParcel(x.T.Context(), lane, parcel))
+}
+
 func (x *attacker) packParcel(to federation.Region, c federation.Content) []byte {
 	x.T.Helper()
 	c.To = to
@@ -211,7 +216,8 @@ func (x *attacker) forgedMessages(open, taken string) []attack {
 	}
 }
 
-// forgedRecords are parcels that are replayed, sent back, changed, or put into another member's lane.
+// forgedRecords are parcels that are replayed, sent back, changed, or meant for another region. Those that do
+// not name their real sender are only counted.
 func (x *attacker) forgedRecords() []attack {
 	good := x.packParcel(beijing, federation.Content{})
 	bent := x.record(beijing, federation.Query, lookUp(), nil)
@@ -221,24 +227,15 @@ func (x *attacker) forgedRecords() []attack {
 	refused := "parcel_refused peer=440100 reason="
 	return []attack{
 		{"a parcel", beijing, x.laneTo(beijing), good, ""},
-		{"the same once more", beijing, x.laneTo(beijing), good, refused + "replayed"},
-		{"a parcel sent back", beijing, x.laneTo(beijing), back[len(back)-1].Value, refused + "reflected"},
+		{"the same once more", beijing, x.laneTo(beijing), good, ""},
+		{"a parcel sent back", beijing, x.laneTo(beijing), back[len(back)-1].Value[federation.TagSize:], ""},
 		{"sealed content changed", beijing, x.laneTo(beijing), bent, refused + "seal"},
-		{"a huge one", beijing, x.laneTo(beijing), make([]byte, federation.RecordMax+1), refused + "version"},
+		{"a huge one", beijing, x.laneTo(beijing), make([]byte, federation.RecordMax-federation.TagSize), ""},
 		{
 			"one of the day after tomorrow", beijing, x.laneTo(beijing),
 			x.packParcel(beijing, federation.Content{Time: time.Now().Add(time.Hour)}), refused + "clock_skew",
 		},
-		{
-			"in the lane of another", beijing,
-			federation.Lane{From: shanghai, To: beijing},
-			x.packParcel(beijing, federation.Content{}), "parcel_refused peer=310000 reason=lane",
-		},
-		{
-			"another's parcel for somebody else", beijing,
-			federation.Lane{From: shanghai, To: beijing},
-			stray[len(stray)-1].Value, "parcel_refused peer=310000 reason=recipient",
-		},
+		{"another's parcel for somebody else", beijing, x.laneTo(beijing), stray[len(stray)-1].Value[federation.TagSize:], ""},
 	}
 }
 
@@ -249,8 +246,8 @@ func TestHostileMember(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f, err := regiontest.New(regiontest.Config{
-			NoInboxes: true,
-			Codes:     []federation.Region{beijing, shanghai, fuzhou}, Absent: []federation.Region{guangzhou},
+			ListsPairs: true,
+			Codes:      []federation.Region{beijing, shanghai, fuzhou}, Absent: []federation.Region{guangzhou},
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -263,7 +260,7 @@ func TestHostileMember(t *testing.T) {
 		before := dumpBooks(w)
 		attacks := append(x.forgedMessages(open, taken), x.forgedRecords()...)
 		for _, a := range attacks {
-			w.Bus.Inject(a.lane, a.record)
+			x.publish(a.lane, a.record)
 		}
 		passTime(3 * time.Second)
 		for _, a := range attacks {
@@ -274,10 +271,16 @@ func TestHostileMember(t *testing.T) {
 				t.Logf("%s: %s: %s (%d)", a.at, a.name, a.audit, n)
 			}
 		}
+		for result, want := range map[string]int{"replayed": 1, "malformed": 2, "forged": 1} {
+			if got := inboxCount(t, w.Regions[beijing], result); got != want {
+				t.Errorf("%v records are %s, want %v", got, result, want)
+			}
+		}
+		wantNoBlame(w, beijing, shanghai)
 		fork := x.newMessage(fuzhou, federation.Numbered, captureOf("h-440100-x-1", "p-440100-x"), nil)
 		fork.Chain[0] ^= 1
-		w.Bus.Inject(x.laneTo(fuzhou), x.packParcel(fuzhou, federation.Content{Messages: []federation.Message{fork}}))
-		w.Bus.Inject(x.laneTo(beijing), x.packParcel(beijing, federation.Content{Epoch: 77}))
+		x.publish(x.laneTo(fuzhou), x.packParcel(fuzhou, federation.Content{Messages: []federation.Message{fork}}))
+		x.publish(x.laneTo(beijing), x.packParcel(beijing, federation.Content{Epoch: 77}))
 		passTime(3 * time.Second)
 		if !w.HasAudit(fuzhou, "link_stopped peer=440100 reason=forked") ||
 			!w.HasAudit(beijing, "link_stopped peer=440100 reason=new_epoch") {

@@ -162,7 +162,7 @@ var (
 	}
 	messageRefusals = []string{
 		refusedClass, refusedPair, refusedStale, refusedReplay, refusedRate, refusedUnasked, refusedOtherRegion,
-		refusedProtocol, refusedUnreadable, refusedLookUp, refusedStatement, refusedTrace, refusedDisagree,
+		refusedUnreadable, refusedLookUp, refusedStatement, refusedTrace, refusedDisagree,
 		ledger.ViolationHold, ledger.ViolationPayment, ledger.ViolationGrant, ledger.ViolationMandate,
 		ledger.ViolationRefund, ledger.ViolationHoldRefused, ledger.ViolationNotUnderstood, ledger.ViolationImpossible,
 		ledger.ViolationForked, ledger.ViolationBeforeReconciling, ledger.ViolationUnacked,

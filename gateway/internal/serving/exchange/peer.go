@@ -1,6 +1,7 @@
 package exchange
 
-// This file keeps the leader's list of peers, and chooses between each peer's inbox and its pair topics.
+// This file keeps the leader's list of peers. A peer joins it when both regions have an inbox. Until then,
+// its messages wait in the outbox.
 
 import (
 	"context"
@@ -18,14 +19,10 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// oldLaneLife is how long a pair topic is still read after the peer has handed over the secret of its inbox.
-const oldLaneLife = 24 * time.Hour
-
 // peer is one other region, as this leader knows it.
 type peer struct {
-	region   federation.Region
-	sealer   federation.Sealer // seals and opens the parcels of this link
-	isolated bool              // Deps.PairTopics lists it
+	region federation.Region
+	sealer federation.Sealer // seals and opens the parcels of this link
 
 	records                   *queue[inboxItem]          // records of the inbox that wait to be opened
 	inbound                   *queue[inboundParcel]      // parcels that wait for the log
@@ -41,48 +38,25 @@ type peer struct {
 	leftovers  leftovers
 	inEpoch    atomic.Uint64 // of the peer's link; parcels of older ones are refused
 
-	sending    senderState   // only the sender uses it
-	delivering deliveryState // only the deliverer uses it
-	scanWait   time.Duration // only the inbox's reader uses it
-	stopLane   func()        // only watchPeers uses it; nil while the pair topic is not read
+	sending      senderState   // only the sender uses it
+	ackPostponed time.Time     // since when a received ack waits to be written, or zero; only the deliverer uses it
+	scanWait     time.Duration // only the inbox's reader uses it
 
 	linkMu  sync.Mutex // orders the readings of the link
 	stopped string     // see stopReason
 	closed  bool       // by the directory, at the last reading
 
 	mu           sync.Mutex
-	route        route
 	contact      contact
-	seen         federation.Seen // the parcels that came through the inbox
-	lastExcused  time.Time       // see excuseHeartbeat
+	seen         federation.Seen
 	lastHeard    time.Time
 	lastDated    time.Time // of the parcel that was heard last; not after lastHeard
-	protocol     uint16    // that it has announced in that parcel
 	lastAcked    uint64
 	lastSent     uint64
 	lastParcel   time.Time // when the last one was published
 	ackBy        time.Time // an ack has to be sent by then, if need be in a parcel without messages; zero: none is due
 	outEpoch     uint64
 	unwrittenAck ledger.Parcel // the newest whose ack is not yet written to the log; without messages
-}
-
-// route says which topics a pair of regions uses.
-type route struct {
-	byInbox   bool      // both regions read an inbox
-	oldLane   bool      // they are changing over, and the pair topics are still read
-	hadLane   bool      // this leader or an earlier one has read from the pair topic
-	laneHeard time.Time // when the peer was last heard on its pair topic
-}
-
-// readsLane reports whether the peer may write to its pair topic. p.mu must be held.
-func (p *peer) readsLane() bool { return !p.route.byInbox || p.route.oldLane || p.isolated }
-
-// sendsOnLane reports whether parcels go to the pair topic, with heartbeats. A region leaves the pair topic only when
-// the peer has responded through the inboxes, and returns to it for isolation only while the peer writes there too. No
-// parcel therefore goes to a topic that the peer does not read yet. p.mu must be held.
-func (t *term) sendsOnLane(p *peer, now time.Time) bool {
-	return !p.route.byInbox || p.route.oldLane && p.contact.secret == nil ||
-		p.isolated && now.Sub(p.route.laneHeard) < t.s.Timing.Unreachable
 }
 
 // watchEvery is how often a leader looks at the directory and at its links.
@@ -106,7 +80,7 @@ func (t *term) watchPeers(ctx context.Context) error {
 		}
 		changed := in.Directory != joined.Directory
 		// Links change only through the log, which has a tick every ten seconds. Hundreds of them are not read in between.
-		if !t.applied.Swap(false) && !changed && t.mayRest(&in) {
+		if !t.applied.Swap(false) && !changed && len(in.Directory.Members()) > admin.FewPeersMax {
 			continue
 		}
 		if changed {
@@ -115,7 +89,7 @@ func (t *term) watchPeers(ctx context.Context) error {
 			}
 			joined = in
 		}
-		if err := t.followLinks(ctx, &in); err != nil {
+		if err := t.followLinks(); err != nil {
 			return err
 		}
 		if in.Directory.HasInbox(t.s.Self) {
@@ -125,29 +99,22 @@ func (t *term) watchPeers(ctx context.Context) error {
 	return nil
 }
 
-// mayRest reports whether there are many links, and none of them chooses its route by the time of a heartbeat.
-func (t *term) mayRest(in *ledger.InForce) bool {
-	return len(in.Directory.Members()) > admin.FewPeersMax && len(t.s.PairTopics) == 0
-}
-
 // joinPeers adds the directory's new peers.
 func (t *term) joinPeers(in *ledger.InForce) error {
 	// The node declares the peers up to two seconds later. Until then, the first probes would make series for all of them.
 	t.s.Metrics.Peers.SetCount(len(in.Directory.Peers(t.s.Self)))
 	peers := in.Peers()
 	for _, region := range peers {
-		if t.peer(region) != nil {
+		if t.peer(region) != nil || !in.Directory.ByInbox(in.Self, region) {
 			continue
 		}
 		p := t.newPeer(region)
 		if err := t.loadContact(p, len(peers)); err != nil {
 			return err
 		}
-		link, err := t.refreshLink(p)
-		if err != nil {
+		if _, err := t.refreshLink(p); err != nil {
 			return err
 		}
-		t.followLink(p, in, &link)
 		t.mu.Lock()
 		if len(t.peers) < 2*federation.MembersMax { // members that have left stay until the term ends
 			t.peers[region] = p
@@ -159,7 +126,7 @@ func (t *term) joinPeers(in *ledger.InForce) error {
 
 func (t *term) newPeer(region federation.Region) *peer {
 	p := &peer{
-		region: region, sealer: t.s.makePeerSealer(), isolated: slices.Contains(t.s.PairTopics, string(region)),
+		region: region, sealer: t.s.makePeerSealer(),
 		records: newQueue[inboxItem](recordsMax, recordBytesMax), inbound: newQueue[inboundParcel](inboundMax, math.MaxInt),
 		queries: newQueue[federation.Message](peerQueueMax, math.MaxInt), slots: newAnswerSlots(answersPeerMax),
 		budget: budget{divisor: budgetDivisor}, queryLimit: budget{divisor: 1}, staleLimit: budget{divisor: 1},
@@ -170,51 +137,28 @@ func (t *term) newPeer(region federation.Region) *peer {
 	return p
 }
 
-// followLinks starts the work that each link needs now, and stops the readers of pair topics that are no longer used.
-func (t *term) followLinks(ctx context.Context, in *ledger.InForce) error {
+func (s *Exchange) makePeerSealer() federation.Sealer {
+	if s.NewLaneSealer == nil {
+		return s.Sealer
+	}
+	return s.NewLaneSealer()
+}
+
+// followLinks wakes the sender of each link that has messages waiting.
+func (t *term) followLinks() error {
 	for _, p := range t.allPeers() {
 		link, err := t.refreshLink(p)
 		if err != nil {
 			return err
 		}
-		readsLane, sends := t.followLink(p, in, &link)
-		if sends {
+		p.mu.Lock()
+		p.seen.ForgetIdle(t.s.Now())
+		p.mu.Unlock()
+		if link.Out.Waiting() > 0 {
 			p.sender.wake()
-		}
-		if readsLane && p.stopLane == nil {
-			reading, stop := context.WithCancel(ctx)
-			p.stopLane = stop
-			t.spawn(func(context.Context) error { return t.receiveParcels(reading, p) })
-		} else if !readsLane && p.stopLane != nil {
-			p.stopLane()
-			p.stopLane = nil
 		}
 	}
 	return nil
-}
-
-// followLink updates a peer's route. It reports whether its pair topic has to be read, and whether its
-// sender has work.
-func (t *term) followLink(p *peer, in *ledger.InForce, link *ledger.LinkRecord) (bool, bool) {
-	now := t.s.Now()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if in.IsPeer(p.region) { // a peer that has left the directory keeps its last route
-		byInbox := in.ByInbox(p.region)
-		if c := &p.contact; byInbox && !p.route.byInbox && p.stopLane != nil { // a changeover begins, as in the ledger
-			c.secret, c.since, c.storedKey, c.probeAt = nil, time.Time{}, "", now
-		}
-		p.route.byInbox = byInbox
-	}
-	if p.route.byInbox {
-		p.protocol = max(p.protocol, federation.ProtocolInbox)
-		p.route.hadLane = link.NextOffset != 0 || !p.route.laneHeard.IsZero()
-		since := p.contact.since
-		p.route.oldLane = p.route.hadLane && in.Directory.HasPair(in.Self, p.region) &&
-			(since.IsZero() || now.Sub(since) < oldLaneLife)
-	}
-	p.seen.ForgetIdle(now)
-	return p.readsLane(), link.Out.Waiting() > 0 || t.sendsOnLane(p, now)
 }
 
 func (t *term) peer(region federation.Region) *peer {
@@ -241,9 +185,12 @@ func (s *Exchange) Peers() ([]admin.Link, error) {
 				return fmt.Errorf("exchange: link with %s: %w", region, err)
 			}
 			st := admin.Link{
-				Region: string(region), Acked: link.Out.Acked, Route: routeName(!in.ByInbox(region)),
+				Region: string(region), Acked: link.Out.Acked, Route: admin.RouteNone,
 				Waiting: link.Out.Waiting(), Applied: link.In.Applied, Forked: link.In.Forked, NewEpoch: link.NewEpoch,
 				OutEpoch: link.Out.Epoch, InEpoch: link.In.Epoch, Stopped: stopReason(&link), Recovery: recoveryOf(&link),
+			}
+			if in.ByInbox(region) {
+				st.Route = admin.RouteInbox
 			}
 			if st.Retired, err = v.IsRetired(&in, region); err != nil {
 				return fmt.Errorf("exchange: link with %s: %w", region, err)
@@ -252,7 +199,7 @@ func (s *Exchange) Peers() ([]admin.Link, error) {
 				st.Reachable = s.IsReachable(region)
 				if p := t.peer(region); p != nil {
 					p.mu.Lock()
-					st.Heard, st.Sent, st.Route = p.lastHeard, p.lastSent, routeName(t.sendsOnLane(p, s.Now()))
+					st.Heard, st.Sent = p.lastHeard, p.lastSent
 					p.mu.Unlock()
 				}
 			}
@@ -261,11 +208,4 @@ func (s *Exchange) Peers() ([]admin.Link, error) {
 		return nil
 	})
 	return out, err
-}
-
-func routeName(onLane bool) string {
-	if onLane {
-		return admin.RoutePairTopics
-	}
-	return admin.RouteInbox
 }

@@ -68,13 +68,16 @@ func TestWastedWords(t *testing.T) {
 func TestBehind(t *testing.T) {
 	withFakePeer(t, regiontest.Config{}, func(t *testing.T, p *fakePeer) {
 		const answered, window = 3_500, 256
-		p.sendMany(answered, func(i int) *wirepb.Body { // each is declined
-			return &wirepb.Body{Kind: &wirepb.Body_HoldRequest{HoldRequest: &wirepb.HoldRequest{
-				HoldId: fmt.Sprintf("h-110000-%d-1", i), PaymentId: fmt.Sprintf("p-110000-%d", i), GrantId: "g-310000-1",
-				Amount: 5, DecideBy: time.Now().Add(time.Minute).UnixMicro(),
-			}}}
-		})
-		passTime(30 * time.Second) // they are more than an honest peer's waste
+		for first := 0; first < answered; first += 500 {
+			p.sendMany(500, func(i int) *wirepb.Body { // each is declined
+				return &wirepb.Body{Kind: &wirepb.Body_HoldRequest{HoldRequest: &wirepb.HoldRequest{
+					HoldId: fmt.Sprintf("h-110000-%d-1", first+i), PaymentId: fmt.Sprintf("p-110000-%d", first+i),
+					GrantId: "g-310000-1", Amount: 5, DecideBy: time.Now().Add(time.Minute).UnixMicro(),
+				}}}
+			})
+			passTime(10 * time.Second) // they are more than an honest peer's waste
+		}
+		p.sendParcel(federation.Content{}) // A silent peer would get its resends more slowly.
 		if got := p.linkRecord().Out.Last; got != answered {
 			t.Fatalf("%d answers", got)
 		}

@@ -14,22 +14,18 @@ import (
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
-// TestOlderProtocolEndsWhatHasBegun: the numbered messages of an older protocol are applied. A query receives its
-// response only after the peer has finished its upgrade, as a new region does in its first moments.
-func TestOlderProtocolEndsWhatHasBegun(t *testing.T) {
+// TestOlderProtocolIsRejected: a release before inboxes may ignore a field that decides about money.
+func TestOlderProtocolIsRejected(t *testing.T) {
 	withFakePeer(t, regiontest.Config{}, func(t *testing.T, p *fakePeer) {
-		query := p.personQuery(lookUp(), beneficiary().Identity())
+		messages := []federation.Message{p.personQuery(lookUp(), beneficiary().Identity()), p.message()}
 		for protocol := uint16(1); protocol <= federation.ProtocolInbox; protocol++ {
-			p.sendParcel(federation.Content{Protocol: protocol, Messages: []federation.Message{query, p.message()}})
+			p.sendParcel(federation.Content{Protocol: protocol, Messages: messages})
 			passTime(200 * time.Millisecond)
-			if got := p.countAnswers(); (got == 1) != (protocol == federation.ProtocolInbox) {
-				t.Errorf("protocol %d: %d responses", protocol, got)
-			}
-			if got := p.linkRecord().In.Applied; got != uint64(protocol) {
-				t.Errorf("protocol %d: %d messages are applied", protocol, got)
+			answers, applied, want := p.countAnswers(), p.linkRecord().In.Applied, protocol == federation.ProtocolInbox
+			if (answers == 1) != want || (applied == 1) != want {
+				t.Errorf("protocol %d: %d responses, and %d messages are applied", protocol, answers, applied)
 			}
 		}
-		p.wantRefusals(t, "protocol_old", federation.ProtocolInbox-1)
 	})
 }
 
@@ -37,7 +33,7 @@ func TestOlderProtocolEndsWhatHasBegun(t *testing.T) {
 func (p *fakePeer) respondToLookUps(protocol uint16, year int32) {
 	for _, parcel := range p.sentParcels() {
 		if parcel.Header.Protocol != federation.ProtocolInbox {
-			p.t.Errorf("a parcel on the pair topic announces protocol %d", parcel.Header.Protocol)
+			p.t.Errorf("a parcel announces protocol %d", parcel.Header.Protocol)
 		}
 		for _, m := range parcel.Messages {
 			body, err := wire.Decode(m.Body)

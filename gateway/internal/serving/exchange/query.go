@@ -142,7 +142,7 @@ func (t *term) registerQuery(id [federation.IDSize]byte, a pendingQuery) bool {
 
 // receiveAnswer hands an answer to the query that waits for it. It drops answers that come late, or from another region
 // than the one that was asked.
-func (t *term) receiveAnswer(ctx context.Context, p *peer, m *federation.Message, proof federation.Proof, onLane bool) {
+func (t *term) receiveAnswer(ctx context.Context, p *peer, m *federation.Message, proof federation.Proof) {
 	body, err := wire.Decode(m.Body)
 	if err != nil || !isAnswer(body) {
 		t.refuseMessage(p, refusedClass, "")
@@ -160,9 +160,6 @@ func (t *term) receiveAnswer(ctx context.Context, p *peer, m *federation.Message
 	case a.region != p.region:
 		t.refuseMessage(p, refusedOtherRegion, "")
 	default:
-		if onLane {
-			p.leftovers.noteEnd()
-		}
 		trySend(a.c, Answer{body, federation.EncodeProof(proof)})
 	}
 }

@@ -199,7 +199,7 @@ func TestQueriesAreBounded(t *testing.T) {
 		core.shut = make(chan struct{})
 		core.Core = adaptertest.NewCore(1, time.Now, adaptertest.Faults{})
 		f, err := regiontest.New(regiontest.Config{
-			Codes: []federation.Region{shanghai}, Absent: []federation.Region{beijing}, NoInboxes: true,
+			Codes: []federation.Region{shanghai}, Absent: []federation.Region{beijing}, ListsPairs: true,
 			Cores: map[federation.Region]adapters.Core{shanghai: core},
 		})
 		if err != nil {

@@ -1,10 +1,10 @@
 package exchange
 
 // This file brings a peer's parcels into this region's log. It runs only on the leader. The first comment of send.go
-// defines the terms, such as parcel, lane, link and epoch. A parcel passes through two goroutines:
+// defines the terms, such as parcel, link and epoch. A parcel passes through two goroutines:
 //
-//   - A reader takes it from the peer's lane (receiveParcels) or from the peer's queue in the inbox (inbox.go). The
-//     code in intake.go verifies and decrypts it, handles its queries, and queues the rest.
+//   - The opener takes it from the peer's queue in the inbox (inbox.go). The code in intake.go verifies and decrypts
+//     it, handles its queries, and queues the rest.
 //   - The deliverer (deliverParcels) drops what the log already has, and proposes the rest in a Deliver command. That
 //     command is applied in fsm/apply/machine/link.go, which applies each numbered message exactly once.
 //
@@ -14,7 +14,6 @@ package exchange
 // nothing, and are acknowledged again.
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -31,15 +30,7 @@ import (
 // inboundParcel is a parcel that waits for the deliverer. For a rejected parcel, only the offset is set.
 type inboundParcel struct {
 	parcel ledger.Parcel
-	next   int64 // This is the Kafka offset after the parcel's record.
-	onLane bool  // If this is true, next is an offset in the peer's lane. Otherwise it is an offset in the inbox.
-}
-
-// deliveryState is what a deliverer remembers between two batches.
-type deliveryState struct {
-	ack  time.Time // This is when the deliverer first postponed writing an acknowledgment, or zero.
-	kept int64     // This is the lane's offset that the deliverer last wrote to the log.
-	seen int64     // The lane has been read up to this offset.
+	offset int64 // This is the position of its record in the inbox.
 }
 
 // These constants limit one Deliver command. Its last parcel may take it above deliverBytes.
@@ -48,85 +39,19 @@ const (
 	deliverParcels = 256
 )
 
-// offsetEvery is the number of a lane's records after which its offset is written even if they contained nothing new.
-// Otherwise the next leader would have to read all of them again.
-const offsetEvery = 256
-
 // busRetry is the wait before the next attempt after the bus or this node's keys were unavailable.
 const busRetry = 200 * time.Millisecond
-
-// receiveParcels reads a peer's lane until ctx ends. It starts at the offset in the replicated state, so a new leader
-// misses no parcel. openRecord verifies each parcel, and passes on only authentic content.
-func (t *term) receiveParcels(ctx context.Context, p *peer) error {
-	link, err := t.s.readLink(p.region)
-	if err != nil {
-		return err
-	}
-	offset, err := t.s.findFirstOffset(p.region, &link)
-	if err != nil {
-		return err
-	}
-	var seen federation.Seen
-	t.readTopic(ctx, federation.Lane{From: p.region, To: t.s.Self}, offset, &p.leftovers, func(rec federation.Record) {
-		// A peer that floods this region with useless parcels is read more slowly (see budget.go).
-		if t.waitForBudget(ctx, p, time.Time{}) {
-			t.openRecord(ctx, p, &arrival{Record: rec, laneSeen: &seen})
-		}
-	})
-	return nil
-}
-
-// readTopic passes each record of a lane or of the inbox to take, in order, until ctx ends. It retries after every
-// error of the bus. If Kafka has lost data, it reads the topic again from the start, which is safe because no message
-// is applied twice. It reports its progress to scan, which a recovery uses to find old messages (see leftovers.go).
-func (t *term) readTopic(
-	ctx context.Context, lane federation.Lane, offset int64, scan *leftovers, take func(federation.Record),
-) {
-	// The inbox has no single sender, so logs and metrics show it under this region's own code.
-	name := string(cmp.Or(lane.From, lane.To))
-	failing := false
-	for ctx.Err() == nil {
-		records, next, err := t.s.Bus.Fetch(ctx, lane, offset)
-		switch {
-		case errors.Is(err, federation.ErrRewound):
-			t.s.Logger.ErrorContext(ctx, "Kafka has lost data; reading the lane again from its start",
-				slog.String("peer", name), slog.Int64("offset", offset))
-			t.s.Metrics.rewinds.WithLabelValues(name).Inc()
-			scan.noteGap()
-			offset = 0
-			continue
-		case ctx.Err() != nil:
-			continue
-		case err != nil:
-			if !failing {
-				t.s.Logger.WarnContext(ctx, "failed to read from Kafka; retrying",
-					slog.String("peer", name), slog.String("error", err.Error()))
-			}
-			failing = true
-			scan.noteFailure()
-			leader.Pause(ctx, busRetry)
-			continue
-		}
-		failing = false
-		scan.noteFetch(offset, records, next, &t.busContact)
-		for i := range records {
-			take(records[i])
-		}
-		offset = next
-	}
-}
 
 // deliverParcels is the deliverer's loop. It proposes one Deliver command at a time, and parcels that arrive in the
 // meantime share the next one. It returns when the term ends or the deliverer has been idle for a while. The next
 // parcel starts it again (see worker.go).
 func (t *term) deliverParcels(ctx context.Context, p *peer) error {
-	d := &p.delivering
 	for ctx.Err() == nil {
 		batch := p.inbound.take(deliverParcels, deliverBytes)
-		ackWaits := !d.ack.IsZero()
+		ackWaits := !p.ackPostponed.IsZero()
 		var linger time.Duration // This is how much longer a postponed acknowledgment may wait.
 		if ackWaits {
-			linger = t.s.Timing.AckLinger - t.s.Now().Sub(d.ack).Abs()
+			linger = t.s.Timing.AckLinger - t.s.Now().Sub(p.ackPostponed).Abs()
 		}
 		ackDue := ackWaits && linger <= 0
 		if len(batch) == 0 && !ackDue {
@@ -145,9 +70,7 @@ func (t *term) deliverParcels(ctx context.Context, p *peer) error {
 		// Only now may the inbox's stored offset advance past these records. If it advanced earlier, a new leader would skip
 		// them.
 		for i := range batch {
-			if !batch[i].onLane {
-				t.inbox.position.release(batch[i].next - 1)
-			}
+			t.inbox.position.release(batch[i].offset)
 		}
 	}
 	return nil
@@ -160,35 +83,25 @@ func (t *term) deliverParcels(ctx context.Context, p *peer) error {
 // It reports false after an error, or if this node is losing its leadership. The next leader then reads the parcels
 // again.
 func (t *term) deliverBatch(ctx context.Context, p *peer, batch []inboundParcel, ackDue bool) (bool, error) {
-	d := &p.delivering
 	link, err := t.refreshLink(p)
 	if err != nil {
 		return false, err
 	}
 	c := t.dropRepeats(p, &link, batch)
-	for i := range batch {
-		if batch[i].onLane {
-			d.seen = batch[i].next
-		}
-	}
-	// The distance counts in both directions, because a lane is read from its start again if Kafka has lost data.
-	offsetDue := max(d.seen-d.kept, d.kept-d.seen) >= offsetEvery
-	if !mustWrite(&link, c) && !ackDue && !offsetDue {
-		if len(c.Parcels) > 0 && d.ack.IsZero() {
-			d.ack = t.s.Now()
+	if !mustWrite(&link, c) && !ackDue {
+		if len(c.Parcels) > 0 && p.ackPostponed.IsZero() {
+			p.ackPostponed = t.s.Now()
 		}
 		p.keepAck(c)
 		return true, nil
 	}
 	began := t.s.Now()
 	p.addAck(c)
-	c.NextOffset = d.seen
 	if err = t.proposeDeliver(ctx, c); err != nil {
 		return false, nil //nolint:nilerr // Losing the leadership is not a fault.
 	}
 	t.recordReceived(c, link.In.Applied, began)
-	d.ack = time.Time{}
-	d.kept = d.seen
+	p.ackPostponed = time.Time{}
 	// The command may have stopped the link, which operators must learn immediately.
 	_, err = t.refreshLink(p)
 	return err == nil, err
@@ -378,8 +291,7 @@ func (t *term) proposeDeliver(ctx context.Context, c *ledger.Deliver) error {
 	if err = t.proposeDeliver(ctx, &ledger.Deliver{Peer: c.Peer, Parcels: c.Parcels[:half]}); err != nil {
 		return err
 	}
-	// Only the second half advances the offset, so a crash between the halves skips no parcel.
-	return t.proposeDeliver(ctx, &ledger.Deliver{Peer: c.Peer, Parcels: c.Parcels[half:], NextOffset: c.NextOffset})
+	return t.proposeDeliver(ctx, &ledger.Deliver{Peer: c.Peer, Parcels: c.Parcels[half:]})
 }
 
 // proposeRetry is the wait before a command is proposed again after an error.

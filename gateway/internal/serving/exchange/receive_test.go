@@ -2,8 +2,6 @@ package exchange_test
 
 import (
 	"context"
-	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -14,42 +12,38 @@ import (
 	"gongji/federation/membus"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/exchange"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
-// TestRefusedParcels: what is not authentic has no effect, is counted and audited with its reason, and the next genuine
-// parcel goes through.
+// TestRefusedParcels: what is not authentic has no effect, and is counted. It is audited with its reason if its
+// sender is known. The next genuine parcel goes through.
 func TestRefusedParcels(t *testing.T) {
 	withFakePeer(t, regiontest.Config{}, func(t *testing.T, p *fakePeer) {
 		before := p.commandCount()
 		good := p.packParcel(federation.Content{Messages: []federation.Message{p.message()}})
-		tampered := slices.Clone(good)
+		m := federation.Message{Class: federation.Query, Body: []byte("x")}
+		tampered := p.packParcel(federation.Content{Messages: []federation.Message{m}})
 		tampered[len(tampered)-1] ^= 1
 		reflected, err := p.PackParcel(shanghai, federation.Content{To: beijing, Epoch: 1})
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, record := range [][]byte{tampered, reflected, []byte("noise"), {}} {
-			p.Bus.Inject(inLane(), record)
+			p.publish(record)
 		}
 		passTime(500 * time.Millisecond)
 		if p.commandCount() != before || p.linkRecord().In.Applied != 0 {
 			t.Error("a refused parcel reached the log")
 		}
-		if got := p.metric("gongji_parcels_refused_total"); got != 4 {
-			t.Errorf("%v refusals counted", got)
+		refused, malformed := p.metric("gongji_parcels_refused_total"), inboxCount(t, p.sh, "malformed")
+		if refused != 1 || malformed != 3 || len(p.sh.Audits.List()) != 1 {
+			t.Errorf("%v parcels are refused and %v are malformed: %q", refused, malformed, p.sh.Audits.List())
 		}
-		audits := p.sh.Audits.List()
-		for _, reason := range []federation.Refusal{federation.RefusedSeal, federation.RefusedMalformed} {
-			if !slices.ContainsFunc(audits, func(s string) bool { return strings.Contains(s, "reason="+string(reason)) }) {
-				t.Errorf("no audit of %s in %q", reason, audits)
-			}
-		}
-		if len(audits) != 4 {
-			t.Errorf("%d audits", len(audits))
-		}
-		p.Bus.Inject(inLane(), good)
+		p.wantAudit("parcel_refused", "seal offset=1")
+		p.publish(good)
 		passTime(500 * time.Millisecond)
 		if p.linkRecord().In.Applied != 1 {
 			t.Error("the genuine parcel was not applied")
@@ -170,8 +164,8 @@ func TestCoalescing(t *testing.T) {
 		before := g.deliverCount()
 		g.open()
 		passTime(50 * time.Millisecond)
-		if got := p.linkRecord(); got.In.Applied != 41 || got.NextOffset != 41 {
-			t.Errorf("applied %d, offset %d", got.In.Applied, got.NextOffset)
+		if got := p.linkRecord(); got.In.Applied != 41 {
+			t.Errorf("applied %d", got.In.Applied)
 		}
 		if got := g.deliverCount() - before; got > 3 {
 			t.Errorf("%d Delivers for 41 parcels", got)
@@ -230,7 +224,7 @@ type offsetBus struct {
 }
 
 func (b *offsetBus) Fetch(ctx context.Context, l federation.Lane, offset int64) ([]federation.Record, int64, error) {
-	if l == inLane() {
+	if l == federation.Inbox(shanghai) {
 		b.mu.Lock()
 		b.offsets = append(b.offsets, offset)
 		b.mu.Unlock()
@@ -259,8 +253,8 @@ func TestOffsetIsKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		bus := &offsetBus{Bus: membus.New(1)}
 		f, err := regiontest.New(regiontest.Config{
-			NoInboxes: true,
-			Codes:     []federation.Region{shanghai}, Absent: []federation.Region{beijing}, Bus: bus, Nodes: 2,
+			ListsPairs: true,
+			Codes:      []federation.Region{shanghai}, Absent: []federation.Region{beijing}, Bus: bus, Nodes: 2,
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -270,10 +264,10 @@ func TestOffsetIsKept(t *testing.T) {
 		p := &fakePeer{Federation: f, t: t, sh: f.Regions[shanghai]}
 		p.link.Epoch = 1
 		p.waitForLeader()
-		for range 7 {
+		for range 40 {
 			p.sendParcel(federation.Content{Messages: []federation.Message{p.message()}})
 		}
-		passTime(500 * time.Millisecond)
+		passTime(2 * time.Second)
 		lead, _ := p.sh.Log.Leadership()
 		bus.forgetOffsets()
 		next := 1
@@ -282,7 +276,7 @@ func TestOffsetIsKept(t *testing.T) {
 		}
 		p.sh.Group.SetLeader(next)
 		passTime(100 * time.Millisecond)
-		if got := bus.firstOffset(); got != 7 {
+		if got := bus.firstOffset(); got != 41 { // after the greeting and all messages
 			t.Errorf("the new leader reads from %d", got)
 		}
 	})
@@ -296,13 +290,13 @@ func TestOffsetAlone(t *testing.T) {
 			p.Bus.Inject(inLane(), beat)
 		}
 		passTime(2 * time.Second)
-		if got := p.linkRecord().NextOffset; got < 4096 {
-			t.Errorf("offset %d", got)
+		if got, err := leader.ReadOwnState(p.sh.Log, p.sh.Ledger, ledger.View.Inbox); err != nil || got.NextOffset < 4096 {
+			t.Errorf("%+v, %v", got, err)
 		}
 	})
 }
 
-// TestRewound: the broker has lost everything. The lane is read from its start, and the link goes on where it was.
+// TestRewound: the broker has lost everything. The inbox is read from its start, and the link goes on where it was.
 func TestRewound(t *testing.T) {
 	withFakePeer(t, regiontest.Config{}, func(t *testing.T, p *fakePeer) {
 		for range 5 {
@@ -316,8 +310,8 @@ func TestRewound(t *testing.T) {
 		}
 		p.sendParcel(federation.Content{Messages: []federation.Message{p.message()}})
 		passTime(500 * time.Millisecond)
-		if l := p.linkRecord(); l.In.Applied != 6 || l.NextOffset != 1 {
-			t.Errorf("applied %d, offset %d", l.In.Applied, l.NextOffset)
+		if l := p.linkRecord(); l.In.Applied != 6 {
+			t.Errorf("applied %d", l.In.Applied)
 		}
 	})
 }
@@ -342,13 +336,13 @@ func TestOldQueries(t *testing.T) {
 	})
 }
 
-// TestUnreachable: a peer not heard of for a while is unreachable, and is reachable again with the first parcel.
+// TestUnreachable: a peer that owes a response for a while is unreachable, until its next parcel.
 func TestUnreachable(t *testing.T) {
 	withFakePeer(t, regiontest.Config{}, func(t *testing.T, p *fakePeer) {
-		within := exchange.DefaultTiming().Unreachable
-		passTime(within - joining - time.Millisecond)
+		p.requestHold()
+		passTime(exchange.DefaultTiming().Query - time.Millisecond)
 		if !p.sh.Exchange.IsReachable(beijing) {
-			t.Error("unreachable before this leader has listened long enough")
+			t.Error("unreachable before this leader has waited long enough")
 		}
 		passTime(2 * time.Millisecond)
 		if p.sh.Exchange.IsReachable(beijing) {
@@ -357,7 +351,7 @@ func TestUnreachable(t *testing.T) {
 		p.sendParcel(federation.Content{})
 		passTime(10 * time.Millisecond)
 		if !p.sh.Exchange.IsReachable(beijing) {
-			t.Error("unreachable after a heartbeat")
+			t.Error("unreachable after a parcel")
 		}
 		if !p.sh.Exchange.IsReachable(shanghai) || p.sh.Exchange.IsReachable("999999") {
 			t.Error("this region itself is reachable, and a stranger is not")

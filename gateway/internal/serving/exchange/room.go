@@ -6,7 +6,7 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-// chooseDeliver returns the command that brings parcels into the log. The lane cannot wait for room on the disks:
+// chooseDeliver returns the command that brings parcels into the log. The inbox cannot wait for room on the disks:
 // captures and releases stand in it behind the requests for holds.
 func (s *Exchange) chooseDeliver(c *ledger.Deliver) state.Command {
 	if s.declinesHolds() {

@@ -29,6 +29,11 @@ func (w *days) askAsFuzhou(to federation.Region, ask *ledger.ClearingAsk) *ledge
 	return tell
 }
 
+// listOffer returns a region's due lines. The tests make line rounds of them, as an earlier release has.
+func (w *days) listOffer(at federation.Region) []ledger.ClearingLine {
+	return w.askAsFuzhou(at, &ledger.ClearingAsk{Offer: w.clearAt(fuzhou).FindLastMonth(), Page: 1}).Lines
+}
+
 func roundText(r *ledger.Round) string {
 	name := r.Month.String()[:7]
 	text := fmt.Sprintf("gongji clearing 1\nmonth %s organizer %s at %s fewest false\n", name, fuzhou,
@@ -49,7 +54,7 @@ func (w *days) signAsFuzhou(parties ...federation.Region) *ledger.Round {
 	passTime(time.Second)
 	var lines []ledger.ClearingLine
 	for _, party := range parties {
-		lines = append(lines, w.askAsFuzhou(party, &ledger.ClearingAsk{Offer: w.clearAt(fuzhou).FindLastMonth()}).Lines...)
+		lines = append(lines, w.listOffer(party)...)
 	}
 	r := w.makeRound(slices.Compact(lines)...)
 	var signatures []ledger.DaySignature
@@ -65,6 +70,15 @@ func (w *days) signAsFuzhou(parties ...federation.Region) *ledger.Round {
 	signatures = append(signatures, ledger.DaySignature{KeyID: id, At: r.At, Value: value})
 	r.Signatures = signatures
 	return r
+}
+
+// clearInLineRound stores a line round of Fuzhou at all its parties.
+func (w *days) clearInLineRound(others ...federation.Region) {
+	w.T.Helper()
+	r := w.signAsFuzhou(others...)
+	for _, party := range append(others, fuzhou) {
+		w.askAsFuzhou(party, &ledger.ClearingAsk{Keep: r})
+	}
 }
 
 // wantStopped compares the reasons of a region's rounds that must not be paid.
@@ -92,7 +106,7 @@ func (w *days) judgeRound(at federation.Region, id, why string) error {
 }
 
 func (w *days) restoreAlone(region federation.Region, backup consensustest.Backup) {
-	for _, lane := range w.Directory.Lanes(region) {
+	for _, lane := range w.Directory.Routes(region) {
 		w.Bus.Trim(lane, len(w.Bus.Records(lane)))
 	}
 	w.Must(w.Restore(w.T.Context(), region, backup))
@@ -267,7 +281,7 @@ func TestUnverifiableRoundExcludesNobody(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
 		w.oweInChain()
 		backup := w.Regions[fuzhou].Group.Backup()
-		w.clearNow(w.clearAt(beijing))
+		w.clearInLineRound(beijing, shanghai)
 		id := w.wantTransfers("11>35 10.00 due", allThree...).Rounds[0].ID
 		w.restoreAlone(fuzhou, backup)
 		w.replaceSignKey(fuzhou, "revoked")
@@ -311,17 +325,19 @@ func TestRevokedKeySignsNoNewRound(t *testing.T) {
 	})
 }
 
+// removeFuzhouFromShanghai makes a directory of an earlier release, in which the two regions are no peers.
 func (w *days) removeFuzhouFromShanghai() {
+	regiontest.RemoveInboxes(&w.Data)
 	w.Data.Pairs = slices.DeleteFunc(w.Data.Pairs, func(p federation.Pair) bool { return p.A == shanghai })
 	passTime(time.Minute)
 	w.Must(w.UpdateDirectory(w.T.Context()))
 }
 
-// TestDebtOfRemovedPairIsCleared: the debt stays in the statement and raises an alarm when it is late. A common
-// peer clears it automatically, or each of the two regions closes it out alone.
+// TestDebtOfRemovedPairIsCleared: the debt stays in the statement and raises an alarm when it is late. It is
+// cleared automatically once both have inboxes, or each of the two regions closes it out alone.
 func TestDebtOfRemovedPairIsCleared(t *testing.T) {
 	t.Parallel()
-	for _, how := range []string{"common peer", "alone"} {
+	for _, how := range []string{"inboxes", "alone"} {
 		t.Run(how, func(t *testing.T) {
 			withDays(t, func(t *testing.T, w *days) {
 				ctx := t.Context()
@@ -347,7 +363,8 @@ func TestDebtOfRemovedPairIsCleared(t *testing.T) {
 						w.Must(err)
 					}
 				}
-				go func() { _ = w.clearAt(beijing).Run(ctx) }()
+				setProtocols(w.ThreeRegions, federation.ProtocolInbox)
+				go func() { _ = w.clearAt(shanghai).Run(ctx) }()
 				passTime(11 * time.Minute)
 				s := w.wantTransfers("35>31 10.00 due", fuzhou, shanghai)
 				w.jumpHours(31 * 24)

@@ -10,10 +10,8 @@ package exchange
 //     A new epoch begins when the link is restarted, for example after a restore from a backup.
 //   - An acknowledgment (ack) confirms that the receiver's log has all messages up to a number.
 //   - The outbox is the part of the replicated state that has the messages that are not yet acknowledged.
-//   - A parcel is a signed and encrypted batch of messages. Every parcel also carries an acknowledgment. A heartbeat is
-//     a parcel without messages that shows that the sender is alive.
-//   - The bus is Kafka. A parcel goes to the peer's inbox, a topic that all regions write to, or to a lane. A lane,
-//     also called a pair topic, is a one-way topic between two regions. Only lanes need heartbeats.
+//   - A parcel is a signed and encrypted batch of messages. Every parcel also carries an acknowledgment.
+//   - The bus is Kafka. A parcel goes to the peer's inbox, a topic that all regions write to.
 //
 // Any parcel can be lost. A numbered message therefore stays in the outbox until the peer acknowledges it, even if
 // Kafka has confirmed its parcel. If the acknowledgments stop advancing, resend.go moves the sender back to the first
@@ -96,8 +94,8 @@ func (t *term) scheduleAck(p *peer) {
 	}
 }
 
-// sendDelay returns how long the sender may sleep before a heartbeat, a resend, a paused query or an acknowledgment is
-// due. Zero means that nothing is due. The sender then exits unless it is woken within workerLinger.
+// sendDelay returns how long the sender may sleep before a resend, a paused query or an acknowledgment is due. Zero
+// means that nothing is due. The sender then exits unless it is woken within workerLinger.
 func (t *term) sendDelay(p *peer) time.Duration {
 	now := t.s.Now()
 	var wait time.Duration
@@ -109,9 +107,6 @@ func (t *term) sendDelay(p *peer) time.Duration {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if t.sendsOnLane(p, now) {
-		dueIn(t.s.Timing.Heartbeat)
-	}
 	if p.lastAcked < p.lastSent {
 		dueIn(t.resendDelay(p, now))
 	}
@@ -124,8 +119,8 @@ func (t *term) sendDelay(p *peer) time.Duration {
 	return wait
 }
 
-// sendParcel publishes one parcel if there are messages to send, or if a heartbeat or an acknowledgment is due. It
-// reports whether more messages may be waiting.
+// sendParcel publishes one parcel if there are messages to send, or if an acknowledgment is due. It reports whether
+// more messages may be waiting.
 func (t *term) sendParcel(ctx context.Context, p *peer, sending *senderState) (bool, error) {
 	now := t.s.Now()
 	p.mu.Lock()
@@ -134,7 +129,6 @@ func (t *term) sendParcel(ctx context.Context, p *peer, sending *senderState) (b
 	ackBy := p.ackBy
 	p.ackBy = time.Time{}
 	sinceParcel := now.Sub(p.lastParcel)
-	heartbeatDue := t.sendsOnLane(p, now) && sinceParcel >= t.s.Timing.Heartbeat
 	p.mu.Unlock()
 	ackDue := !ackBy.IsZero() && !now.Before(ackBy)
 	entry := t.entries.read()
@@ -143,7 +137,7 @@ func (t *term) sendParcel(ctx context.Context, p *peer, sending *senderState) (b
 	if err != nil {
 		return false, err
 	}
-	if len(batch.messages) == 0 && !heartbeatDue && !ackDue {
+	if len(batch.messages) == 0 && !ackDue {
 		// Only queries and their responses can need a parcel now. A busy leader delays them briefly (see pace.go).
 		queued := p.queries.size()
 		sending.pause = t.pauseQueries(p, queued, sinceParcel)
@@ -317,10 +311,7 @@ func (t *term) publishParcel(
 	attempt := func() error {
 		stopStage := t.s.Metrics.timeStage("bus")
 		defer stopStage()
-		p.mu.Lock()
-		onLane := t.sendsOnLane(p, t.s.Now())
-		p.mu.Unlock()
-		if err = t.sendRecord(ctx, p, parcel, onLane, confirmed); err == nil {
+		if err = t.sendRecord(ctx, p, parcel, confirmed); err == nil {
 			return nil
 		}
 		if !errors.Is(err, federation.ErrBus) {
@@ -368,43 +359,30 @@ func (t *term) packParcel(p *peer, c *federation.Content) ([]byte, error) {
 	return federation.Pack(dir, p.sealer, t.s.Self, *c)
 }
 
-// makeRecord returns the Kafka topic and the record for a parcel. Every region can write to an inbox, so a record for
-// an inbox begins with a tag. The tag lets the peer recognize the sender before it spends time on verifying the
-// signature.
-func (t *term) makeRecord(p *peer, parcel []byte, onLane bool) (federation.Lane, []byte) {
-	if onLane {
-		return federation.Lane{From: t.s.Self, To: p.region}, parcel
-	}
+// makeRecord puts a tag before a parcel. Every region can write to an inbox, and the tag lets the peer recognize the
+// sender before it spends time on verifying the signature.
+func (t *term) makeRecord(p *peer, parcel []byte) []byte {
 	p.mu.Lock()
 	secret := p.contact.secret
 	p.mu.Unlock()
-	return federation.Inbox(p.region), federation.TagRecord(t.s.MAC, secret, parcel)
+	return federation.TagRecord(t.s.MAC, secret, parcel)
 }
 
 // publishRecord makes one attempt to publish a parcel, and waits until the bus has confirmed it.
-func (t *term) publishRecord(ctx context.Context, p *peer, parcel []byte, onLane bool) error {
-	lane, record := t.makeRecord(p, parcel, onLane)
-	return t.s.Bus.Publish(ctx, lane, record)
+func (t *term) publishRecord(ctx context.Context, p *peer, parcel []byte) error {
+	return t.s.Bus.Publish(ctx, federation.Inbox(p.region), t.makeRecord(p, parcel))
 }
 
 // sendRecord passes a parcel to the bus, and returns when the bus is ready for the next parcel to this peer. If it
 // returns nil, confirmed is called once with the result. With a federation.Pipeline, which has several parcels in
 // flight, that call can happen after sendRecord has returned.
-func (t *term) sendRecord(ctx context.Context, p *peer, parcel []byte, onLane bool, confirmed func(error)) error {
-	sent := time.Now()
-	done := func(err error) {
-		if err == nil {
-			t.noteConfirmed(sent)
-		}
-		confirmed(err)
-	}
+func (t *term) sendRecord(ctx context.Context, p *peer, parcel []byte, confirmed func(error)) error {
 	if pipeline, ok := t.s.Bus.(federation.Pipeline); ok {
-		lane, record := t.makeRecord(p, parcel, onLane)
-		return pipeline.Send(ctx, lane, record, done)
+		return pipeline.Send(ctx, federation.Inbox(p.region), t.makeRecord(p, parcel), confirmed)
 	}
-	if err := t.publishRecord(ctx, p, parcel, onLane); err != nil {
+	if err := t.publishRecord(ctx, p, parcel); err != nil {
 		return err
 	}
-	done(nil)
+	confirmed(nil)
 	return nil
 }

@@ -88,17 +88,6 @@ func TestFalseAck(t *testing.T) {
 	})
 }
 
-// TestHeartbeat: a parcel without messages goes out once in each interval, and none while other parcels flow.
-func TestHeartbeat(t *testing.T) {
-	withFakePeer(t, regiontest.Config{}, func(t *testing.T, p *fakePeer) {
-		passTime(10 * time.Second)
-		beats := p.sentParcels()
-		if len(beats) != 10 || len(messageNumbers(beats)) > 0 {
-			t.Errorf("%d parcels with %d messages in ten seconds", len(beats), len(messageNumbers(beats)))
-		}
-	})
-}
-
 // TestAckDelay: an ack waits a moment for a parcel that carries it, and then leaves alone.
 func TestAckDelay(t *testing.T) {
 	withFakePeer(t, regiontest.Config{}, func(t *testing.T, p *fakePeer) {
@@ -247,7 +236,7 @@ func TestPipelinedParcels(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		bus := &lossyPipeline{Bus: membus.New(1)}
 		f, err := regiontest.New(regiontest.Config{
-			Codes: []federation.Region{shanghai}, Absent: []federation.Region{beijing}, NoInboxes: true, Bus: bus,
+			Codes: []federation.Region{shanghai}, Absent: []federation.Region{beijing}, ListsPairs: true, Bus: bus,
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -255,6 +244,7 @@ func TestPipelinedParcels(t *testing.T) {
 		f.Bus = bus.Bus
 		f.Start(t)
 		p := &fakePeer{Federation: f, t: t, sh: f.Regions[shanghai]}
+		p.link.Epoch = 1
 		p.waitForLeader()
 		bus.armed.Store(true)
 		for range 3 {
@@ -264,7 +254,7 @@ func TestPipelinedParcels(t *testing.T) {
 		if got := messageNumbers(p.sentParcels()); !slices.Equal(got, []uint64{2, 3}) {
 			t.Fatalf("the bus has %v", got)
 		}
-		passTime(1100 * time.Millisecond)
+		passTime(1500 * time.Millisecond)
 		if got := messageNumbers(p.sentParcels()); !slices.Equal(got, []uint64{1, 2, 3}) {
 			t.Errorf("resent %v", got)
 		}

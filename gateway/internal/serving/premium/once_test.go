@@ -315,7 +315,7 @@ func storeOldPremiums(t *testing.T, at federation.Region, format, count int) (*t
 		return ledger.EncodeCommand(c)
 	}
 	o := newTaxOffices(t, at, false, regiontest.Config{
-		Format: format, NoInboxes: true, // The older effects version knows only listed pairs.
+		Format: format, ListsPairs: true, // The older effects version knows only listed pairs.
 		Log: func(_ federation.Region, log consensus.Log) consensus.Log { return filteredLog{log, asPremium} },
 	})
 	var ids []string

@@ -42,7 +42,6 @@ const (
 // Starter begins the payment of a premium; package service has the implementation.
 type Starter interface {
 	BeginPremium(ctx context.Context, o service.PremiumOrder) (code.Code, error)
-	SpeaksProtocol(home federation.Region) bool
 	CheckPeer(ctx context.Context, c ledger.PeerCheck) (bool, error)
 }
 
@@ -213,14 +212,14 @@ func (t *term) checkPeers(ctx context.Context) error {
 	return nil
 }
 
-// reportPremiums reports premiums that were paid here to the persons' homes. A home with an older protocol
-// would drop the report, so that one waits.
+// reportPremiums reports premiums that were paid here to the persons' homes. A home without an inbox may run a release
+// that would drop the report, so that one waits.
 func (t *term) reportPremiums(ctx context.Context) error {
 	homes, err := leader.ReadOwnState(t.c.Log, t.c.Ledger, func(v ledger.View) ([]federation.Region, error) {
 		return v.HomesOfUnreportedPremiums(), nil
 	})
 	for _, home := range homes {
-		if t.c.Service.SpeaksProtocol(home) {
+		if t.c.Ledger.InForce().ByInbox(home) {
 			t.propose(ctx, ledger.EncodeCommand(&ledger.ReportPremiums{Home: home}))
 		}
 	}

@@ -30,7 +30,7 @@ func (w *testFederation) completePayment(
 // until when the payment can be completed; the grant made afterwards pays, in two phases.
 func TestEmergencyCompletedAfterwards(t *testing.T) {
 	t.Parallel()
-	runFederation(t, regiontest.Config{NoInboxes: true}, func(t *testing.T, w *testFederation) {
+	runFederation(t, regiontest.Config{ListsPairs: true}, func(t *testing.T, w *testFederation) {
 		grandson, payers := w.newFamily()
 		p := w.makePayment(w.sh, grandson, "100.00", makeEmergency)
 		until := client.FormatTime(date.Of(time.Now()).AddDays(15).Start())

@@ -14,16 +14,13 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/serving/exchange"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
 // TestCompletionTooLate: from the beginning of the day behind the window on, and where the rules have none.
 func TestCompletionTooLate(t *testing.T) {
 	t.Parallel()
-	timing := exchange.DefaultTiming()
-	timing.Heartbeat, timing.Unreachable = time.Hour, 3*time.Hour // a day of heartbeats is long
-	config := regiontest.Config{Timing: timing, Rules: func(r federation.Region, rules *policy.Rules) {
+	config := regiontest.Config{Rules: func(r federation.Region, rules *policy.Rules) {
 		switch r {
 		case shanghai:
 			rules.EmergencyDays = 1

@@ -1,6 +1,7 @@
 package service_test
 
 import (
+	"sync"
 	"testing"
 	"time"
 
@@ -40,13 +41,17 @@ func TestFinishedPaymentIsNotOverdueWhileVisitRegionIsDown(t *testing.T) {
 // until that region confirms the release, but it has no deadline.
 func TestFinishedPaymentIsNotOverdueWhilePayerRegionIsDown(t *testing.T) {
 	t.Parallel()
-	runFederation(t, regiontest.Config{NoInboxes: true}, func(_ *testing.T, w *testFederation) {
+	runFederation(t, regiontest.Config{ListsPairs: true}, func(_ *testing.T, w *testFederation) {
 		child, payers := w.newFamily()
 		w.makeGrant(payers[0], child)
 		w.makeGrant(payers[2], child, func(g *client.GrantRequest) { g.PerPaymentLimit = "50.00" })
 		w.cutPair(shanghai, beijing)
 		change := func(r *client.PaymentRequest) { r.Confirm, r.AllowPartial = client.ConfirmAuto, new(false) }
-		paid, declined := w.makePayment(w.sh, child, "50.00", change), w.makePayment(w.sh, child, "60.00", change)
+		var declined client.Payment
+		var both sync.WaitGroup // A later payment would not ask a region that has been found silent.
+		both.Go(func() { declined = w.makePayment(w.sh, child, "60.00", change) })
+		paid := w.makePayment(w.sh, child, "50.00", change)
+		both.Wait()
 		letPass(time.Minute)
 		const waits = "release_unconfirmed gateway 110000"
 		w.wantFound(w.sh, byID(paid.PaymentID), "captured, taken 50.00, "+waits+", 110000 no_answer")

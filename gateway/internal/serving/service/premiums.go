@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"gongji/consensus"
-	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
@@ -83,11 +82,6 @@ func (s *Service) checkEarlierPremium(ctx context.Context, paymentID string) err
 		return s.newRefusal(code.PremiumPaid)
 	}
 	return err
-}
-
-// SpeaksProtocol reports whether another region is known to speak the current protocol.
-func (s *Service) SpeaksProtocol(home federation.Region) bool {
-	return s.Exchange.PeerProtocol(home) >= federation.ProtocolInbox
 }
 
 // CheckPeer puts a queued question to its region, and returns the value for ledger.EndPeerCheck.Found.

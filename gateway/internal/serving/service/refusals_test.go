@@ -155,7 +155,7 @@ func (w *testFederation) revokeGrant(id string) {
 // TestGrantClosedPair: nobody is asked across a closed pair; what this region knows by itself comes first.
 func TestGrantClosedPair(t *testing.T) {
 	t.Parallel()
-	c := regiontest.Config{Rules: withoutSiblings, NoInboxes: true, Directory: func(d *federation.DirectoryData) {
+	c := regiontest.Config{Rules: withoutSiblings, ListsPairs: true, Directory: func(d *federation.DirectoryData) {
 		for i := range d.Pairs {
 			if d.Pairs[i].A == shanghai && d.Pairs[i].B == fuzhou {
 				d.Pairs[i].Until = "1999-12-31"

@@ -32,13 +32,11 @@ type Reconciler struct {
 	Sealer federation.Sealer
 	Core   adapters.Core // nil with a Book
 	// Ask brings a query to the peer's Answer, and returns the answer with its proof.
-	Ask func(ctx context.Context, peer federation.Region, ask []byte) ([]byte, []byte, error)
-	// Protocol returns the protocol of a peer, or 0 if it is not known. Only the leader calls it.
-	Protocol func(peer federation.Region) uint16
-	Now      func() time.Time
-	Audit    func(event string, attrs ...slog.Attr)
-	Logger   *slog.Logger
-	Chains   *Chains // shared by all Reconcilers of a node
+	Ask    func(ctx context.Context, peer federation.Region, ask []byte) ([]byte, []byte, error)
+	Now    func() time.Time
+	Audit  func(event string, attrs ...slog.Attr)
+	Logger *slog.Logger
+	Chains *Chains // shared by all Reconcilers of a node
 	// FindGap returns what the core system lacks of a hold. It is needed only with Core.
 	FindGap func(ctx context.Context, holdID string) (ledger.CoreGap, error)
 	// ListLostPremiums returns the premiums of a day whose registration the core system lacks.

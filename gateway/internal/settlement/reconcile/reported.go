@@ -7,16 +7,10 @@ import (
 	"context"
 	"slices"
 
-	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
-
-// isHeard reports whether this leader has heard a peer.
-func (r *Reconciler) isHeard(peer federation.Region) bool {
-	return peer != r.Self && r.Protocol(peer) != 0
-}
 
 // fetchDays opens the peer's days that this region may have lost. It runs once after each restart of the link. The
 // peer has already closed those days, so it would not begin them again.

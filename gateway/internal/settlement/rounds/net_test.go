@@ -468,35 +468,23 @@ func TestPairThatLostItsLine(t *testing.T) {
 	})
 }
 
-// TestOlderPartyIsClearedInLineRounds: a region without an inbox is sent nothing new, and whoever organizes,
-// its lines are cleared in a line round and the others in a net round.
-func TestOlderPartyIsClearedInLineRounds(t *testing.T) {
+// TestPartyWithoutInboxIsClearedLater: the lines of a region without an inbox hold up nobody else, and are
+// cleared once it has one.
+func TestPartyWithoutInboxIsClearedLater(t *testing.T) {
 	t.Parallel()
-	for _, organizer := range []federation.Region{beijing, chengdu} {
-		t.Run(string(organizer), func(t *testing.T) {
-			t.Parallel()
-			withFive(t, func(t *testing.T, w *countrytest.Country) {
-				w.Data.Members[4].Protocol = 4
-				for _, code := range five[:4] {
-					w.Data.Pairs = append(w.Data.Pairs, federation.Pair{A: code, B: chengdu, From: "1999-01-01"})
-				}
-				w.PublishDirectory()
-				w.SetTamper(func(d *countrytest.Delivery) {
-					old := ledger.ClearingAsk{Offer: d.Offer, Sign: d.Sign, Drop: d.Drop, Keep: d.Keep, Fetch: d.Fetch}
-					if d.To == chengdu && (len(record.Encode(&old)) != len(record.Encode(d.ClearingAsk)) ||
-						d.Sign != nil && d.Sign.Net != nil) {
-						t.Errorf("a region without an inbox is asked %+v", d.ClearingAsk)
-					}
-				})
-				for _, at := range []federation.Region{organizer, fuzhou} {
-					if absent := w.ClearNow(at); len(absent) > 0 {
-						t.Error(absent)
-					}
-				}
-				w.WantRounds(2)
-			})
-		})
-	}
+	withFive(t, func(t *testing.T, w *countrytest.Country) {
+		w.Data.Members[4].Protocol = 4
+		w.PublishDirectory()
+		if absent := w.ClearNow(beijing); len(absent) != 1 || !errors.Is(absent[chengdu], rounds.ErrRemoved) {
+			t.Error(absent)
+		}
+		w.Data.Members[4].Protocol = federation.ProtocolInbox
+		w.PublishDirectory()
+		if absent := w.ClearNow(fuzhou); len(absent) > 0 {
+			t.Error(absent)
+		}
+		w.WantRounds(2)
+	})
 }
 
 func judge(w *countrytest.Country, at federation.Region, id, why string) error {

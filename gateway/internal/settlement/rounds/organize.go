@@ -1,14 +1,12 @@
 package rounds
 
-// This file organizes line rounds, and has the steps that net rounds share with them.
+// This file clears on request, and has the organizer's steps with all parties of a round.
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -23,7 +21,6 @@ const (
 	signWithin  = 10 * time.Minute // of a round's date: the skew of clocks, and two steps
 	askMax      = 16               // regions at once
 	peerTimeout = 2 * time.Minute  // for one step with one region
-	attemptsMax = 3                // each without those who did not sign the one before
 )
 
 // Absent has the regions that were left out of a run, and why.
@@ -61,14 +58,21 @@ func (c *Clearer) ClearNow(ctx context.Context) (Absent, error) {
 		return nil, err
 	}
 	month := c.FindLastMonth()
-	if !c.isNetPeer(c.Self) {
-		err = c.organizeLineRound(ctx, month, absent)
-		return absent, errors.Join(err, c.excuseClosed(ctx, absent))
+	if c.isNetPeer(c.Self) {
+		err = c.organizeNetRound(ctx, month, absent, false)
 	}
-	others := maps.Clone(absent) // a region that is left out of one round can still take part in the other
-	err = errors.Join(c.organizeNetRound(ctx, month, absent, false), c.organizeLineRound(ctx, month, others))
-	maps.Copy(absent, others)
-	return absent, errors.Join(err, c.excuseClosed(ctx, absent))
+	return absent, errors.Join(err, c.addRemoved(ctx, month, absent), c.excuseClosed(ctx, absent))
+}
+
+// addRemoved adds the former peers with which something is due to absent. Only a close-out can clear their days.
+func (c *Clearer) addRemoved(ctx context.Context, month date.Date, absent Absent) error {
+	due, err := c.listOffer(ctx, month, false)
+	for i := range due {
+		if peer := due[i].FindPeer(c.Self); !slices.Contains(c.listPeers(), peer) {
+			absent[peer] = ErrRemoved
+		}
+	}
+	return err
 }
 
 // excuseClosed takes the regions that have left out of absent, and the closed ones with which nothing is due. The
@@ -96,95 +100,6 @@ func (c *Clearer) dropRound(ctx context.Context, r *ledger.Round) error {
 		})
 	}
 	return err
-}
-
-// organizeLineRound clears the lines of regions without an inbox. If this region knows of none, it asks nobody.
-func (c *Clearer) organizeLineRound(ctx context.Context, month date.Date, absent Absent) error {
-	if !slices.ContainsFunc(c.listPeers(), func(p federation.Region) bool { return !c.isNetPeer(p) }) {
-		if due, err := c.listOffer(ctx, month, false); err != nil || len(due) == 0 {
-			return err
-		}
-	}
-	for range attemptsMax {
-		// The time is signed, and records keep only microseconds of it.
-		r := &ledger.Round{Month: month, Organizer: c.Self, At: c.Now().Truncate(time.Microsecond)}
-		lines, unmatched := c.collectLines(ctx, month, absent)
-		if r.Lines = c.limitLines(lines); absent[c.Self] != nil || len(r.Lines) == 0 {
-			maps.Copy(absent, unmatched)
-			return absent[c.Self]
-		}
-		r.Transfers, r.Fewest = PlanTransfers(r.Lines)
-		r.ID = c.nameRound(r)
-		if c.collectSignatures(ctx, r, absent) {
-			maps.Copy(absent, unmatched)
-			return c.decideRound(ctx, r)
-		}
-		if err := cmp.Or(c.dropRound(ctx, r), absent[c.Self]); err != nil {
-			return err
-		}
-	}
-	return ErrBusy
-}
-
-// decideRound puts a round in force whose signatures this region has just collected. A party that is not reached
-// fetches it later.
-func (c *Clearer) decideRound(ctx context.Context, r *ledger.Round) error {
-	_, err := c.storeRound(ctx, &ledger.KeepRound{Round: *r, Decides: true})
-	if err == nil {
-		Absent{}.visitRegions(ctx, r.ListParties(), func(ctx context.Context, party federation.Region) error {
-			return c.handOver(ctx, party, r)
-		})
-	}
-	return err
-}
-
-// collectLines returns the lines that both their regions offer, and the peers that differ from this region.
-func (c *Clearer) collectLines(ctx context.Context, month date.Date, absent Absent) ([]ledger.ClearingLine, Absent) {
-	var mu sync.Mutex
-	offers := map[ledger.ClearingLine][2]bool{}
-	absent.visitRegions(ctx, append(c.listPeers(), c.Self), func(ctx context.Context, region federation.Region) error {
-		tell, err := c.Ask(ctx, region, &ledger.ClearingAsk{Offer: month})
-		if err != nil {
-			return err
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		for _, l := range tell.Lines {
-			if isLineUpTo(l, month) && l.FindPeer(region) != "" {
-				offers[l] = [2]bool{offers[l][0] || l.A == region, offers[l][1] || l.B == region}
-			}
-		}
-		return nil
-	})
-	var lines []ledger.ClearingLine
-	unmatched := Absent{}
-	for l, by := range offers {
-		if by[0] && by[1] {
-			lines = append(lines, l)
-		} else if peer := l.FindPeer(c.Self); peer != "" && absent[peer] == nil {
-			if unmatched[peer] = ErrDiffers; !slices.Contains(c.listPeers(), peer) {
-				unmatched[peer] = ErrRemoved
-			}
-		}
-	}
-	return lines, unmatched
-}
-
-// limitLines sorts the lines and takes what fits into a round. The others stay due.
-func (c *Clearer) limitLines(lines []ledger.ClearingLine) []ledger.ClearingLine {
-	slices.SortFunc(lines, ledger.CompareLines)
-	var taken []ledger.ClearingLine
-	parties := []federation.Region{c.Self}
-	isSame := func(a, b ledger.ClearingLine) bool { return ledger.CompareLines(a, b) == 0 }
-	for _, l := range slices.CompactFunc(lines, isSame) {
-		fresh := slices.DeleteFunc([]federation.Region{l.A, l.B}, func(r federation.Region) bool {
-			return slices.Contains(parties, r)
-		})
-		if len(parties)+len(fresh) <= partiesMax && len(taken) < linesMax {
-			taken, parties = append(taken, l), append(parties, fresh...)
-		}
-	}
-	return taken
 }
 
 // collectSignatures reports whether all have signed. This region pledges first, since the parties take a round that

@@ -11,9 +11,10 @@
 // dropped. Each participant therefore also checks its own history, and warns the others about a round that it will
 // not pay.
 //
-// That describes a line round, in which each party sees all lines. Regions that have an inbox use net rounds with each
-// other, which list only a position for each party. Each party first signs its position, which it can take back,
-// and then confirms the complete round, which it cannot. The files whose names begin with "net" implement them.
+// That describes a line round, in which each party sees all lines. Only earlier releases organize those. This one
+// organizes net rounds, which list only a position for each party. Each party first signs its position, which it
+// can take back, and then confirms the complete round, which it cannot. The files whose names begin with "net"
+// implement them.
 package rounds
 
 import (

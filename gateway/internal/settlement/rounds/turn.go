@@ -36,7 +36,6 @@ const (
 
 // TurnMemory is what a leader remembers between its runs. A new leader only repeats some queries.
 type TurnMemory struct {
-	swept     date.Date                       // the day on which this region last organized for others
 	compared  map[federation.Region]string    // the rounds for which a peer was last compared
 	leftOut   map[federation.Region]time.Time // when a peer with due lines was last left out
 	postponed int                             // runs in a row that have waited for pledged regions
@@ -83,33 +82,9 @@ func (c *Clearer) FindPause() time.Duration {
 	return workEvery + time.Duration(c.findRank())*time.Second
 }
 
-// findRank counts the peers whose turn comes earlier: those that reach more regions, then those with lower codes.
+// findRank counts the peers whose turn comes earlier, which are those with lower codes.
 func (c *Clearer) findRank() int {
-	peers, dir := c.listPeers(), c.Ledger.InForce().Directory
-	if len(peers) == 0 {
-		return 0
-	}
-	inboxes := len(slices.DeleteFunc(slices.Clone(dir.Members()), func(m federation.Member) bool {
-		return !dir.HasInbox(m.Code)
-	}))
-	own := countReach(dir, c.Self, inboxes)
-	return len(slices.DeleteFunc(peers, func(p federation.Region) bool {
-		return cmp.Or(own-countReach(dir, p, inboxes), cmp.Compare(p, c.Self)) > 0
-	}))
-}
-
-// countReach counts a member's peers without listing them, which would take too long for each of hundreds of members.
-func countReach(dir *federation.Directory, member federation.Region, inboxes int) int {
-	reach := 0
-	if dir.HasInbox(member) {
-		reach = inboxes - 1
-	}
-	for _, lane := range dir.Lanes(member) {
-		if lane.From == member && !dir.ByInbox(member, lane.To) {
-			reach++
-		}
-	}
-	return reach
+	return len(slices.DeleteFunc(c.listPeers(), func(p federation.Region) bool { return p > c.Self }))
 }
 
 // findTurn returns how long a region of a rank lets the others go first.
@@ -118,8 +93,7 @@ func findTurn(rank int) time.Duration {
 }
 
 // TakeTurn organizes for a pair that the month's rounds have not had. Days that closed late wait until shortly before
-// the month's deadline, so that they make few rounds. From then on each region also organizes once a day for others,
-// because a pair that has left the directory can only be cleared by a common peer.
+// the month's deadline, so that they make few rounds.
 func (c *Clearer) TakeTurn(ctx context.Context, memory *TurnMemory) error {
 	month, now := c.FindLastMonth(), c.Now().Add(-findTurn(c.findRank()))
 	begun, urgent := findPhase(month, now)
@@ -138,15 +112,7 @@ func (c *Clearer) TakeTurn(ctx context.Context, memory *TurnMemory) error {
 		return err
 	}
 	waiting = slices.DeleteFunc(waiting, func(l ledger.ClearingLine) bool { return absent[l.FindPeer(c.Self)] != nil })
-	err = c.takeNetTurn(ctx, month, memory, waiting)
-	if urgent && memory.swept != date.Of(now) ||
-		slices.ContainsFunc(waiting, func(l ledger.ClearingLine) bool { return !c.isNetPeer(l.FindPeer(c.Self)) }) {
-		if urgent {
-			memory.swept = date.Of(now)
-		}
-		err = errors.Join(err, c.organizeLineRound(ctx, month, absent))
-	}
-	return err
+	return c.takeNetTurn(ctx, month, memory, waiting)
 }
 
 // listWaiting lists the due lines with present peers for which this region should organize.
@@ -202,8 +168,8 @@ func (c *Clearer) takeNetTurn(
 	return err
 }
 
-// compareActive compares with all peers without an inbox, with a sample of the others, and with those for which there
-// is a reason. A new leader also compares once with each past peer, in case this region was restored.
+// compareActive compares with a sample of the peers, and with those for which there is a reason. A new leader
+// also compares once with each past peer, in case this region was restored.
 func (c *Clearer) compareActive(
 	ctx context.Context, memory *TurnMemory, waiting []ledger.ClearingLine,
 ) (Absent, error) {
@@ -231,7 +197,7 @@ func (c *Clearer) compareActive(
 		active[peer] = true
 	}
 	absent, err := c.catchUp(ctx, false, func(peer federation.Region) bool {
-		return active[peer] || !c.isNetPeer(peer) || shared[peer] != memory.compared[peer]
+		return active[peer] || shared[peer] != memory.compared[peer]
 	})
 	if err == nil {
 		maps.DeleteFunc(shared, func(peer federation.Region, _ string) bool { return absent[peer] != nil })

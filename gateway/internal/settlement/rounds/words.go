@@ -77,9 +77,9 @@ var errorWords = map[Error][2]string{
 		"该批次尚未获得各方确认，不能接受，且发起两小时后才能作废。请在未确认的统筹区恢复后执行 gateway clearing run。",
 	},
 	ErrRemoved: {
-		"The directory no longer lists this pair of regions. Run the clearing in a region that is a peer of both, or use " +
+		"The directory no longer lists this pair of regions. Ask the federation authority to list both again, or use " +
 			"gateway clearing close-out.",
-		"目录中已无此统筹区对，请由双方共同的对端发起清算，或使用 gateway clearing close-out。",
+		"目录中已无此统筹区对，请联盟办公室重新列入双方，或使用 gateway clearing close-out。",
 	},
 	ErrDoNotPay: {
 		"This round must not be paid. Reach an agreement with the other regions in the round, then run gateway clearing " +

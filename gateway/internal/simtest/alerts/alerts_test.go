@@ -243,7 +243,7 @@ func TestFirstEventAmongManyPeers(t *testing.T) {
 		}
 		w.manyPeers = true
 		w.changeDirectory(func(d *federation.DirectoryData) {
-			others.NoInboxes = true
+			others.ListsPairs = true
 			for _, m := range must(regiontest.New(others)).Data.Members {
 				d.Members = append(d.Members, m)
 				d.Pairs = append(d.Pairs, federation.Pair{A: beijing, B: m.Code, From: "2026-01-01"})

@@ -162,7 +162,7 @@ type hungNode struct {
 // startHungNode starts the nodes with the real timing of elections and heartbeats.
 func startHungNode(t *testing.T, install func(*hungNode)) *hungNode {
 	w := &world{t: t, core: adaptertest.NewCore(1, time.Now, adaptertest.Faults{})}
-	w.fed = must(regiontest.New(regiontest.Config{NoInboxes: true, Absent: []federation.Region{beijing, shanghai}}))
+	w.fed = must(regiontest.New(regiontest.Config{ListsPairs: true, Absent: []federation.Region{beijing, shanghai}}))
 	w.bj, w.sh = w.addRegion(beijing, 3), w.addRegion(shanghai, 1)
 	for _, m := range w.machines {
 		m.deps.Core, m.cfg.Adapter.PeopleFile = w.core, ""

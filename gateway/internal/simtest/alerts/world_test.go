@@ -74,8 +74,8 @@ func newWorld(t *testing.T, nodes int) *world {
 	w := &world{t: t, core: adaptertest.NewCore(1, time.Now, adaptertest.Faults{})}
 	w.series = map[string][]string{}
 	w.fed = must(regiontest.New(regiontest.Config{
-		NoInboxes: true,
-		Absent:    []federation.Region{beijing, shanghai}, Directory: func(d *federation.DirectoryData) {
+		ListsPairs: true,
+		Absent:     []federation.Region{beijing, shanghai}, Directory: func(d *federation.DirectoryData) {
 			d.Expires = d.Issued.Add(208 * day)
 			for _, m := range d.Members {
 				for i := range m.Keys {
@@ -105,7 +105,7 @@ func (w *world) addRegion(code federation.Region, nodes int) *machine {
 	c.Region, c.Unsigned, c.Operators.None, c.Notices.AllowLocal = string(code), true, true, true
 	c.Directory.Roots = []config.Root{{ID: root.ID, Public: base64.StdEncoding.EncodeToString(root.Public)}}
 	c.Directory.RequireCertificates = false
-	c.Timing.Heartbeat, c.Timing.ResendAfter, c.Timing.UnreachableAfter = 10*time.Second, 10*time.Second, 25*time.Second
+	c.Timing.ResendAfter = 10 * time.Second
 	c.Adapter.PeopleFile = filepath.Join(w.t.TempDir(), "people.json")
 	check(os.WriteFile(c.Adapter.PeopleFile, must(json.Marshal(config.People{People: []config.Person{{
 		IDNumber: insured.IDNumber, Name: insured.Name, Scheme: "390", Status: "1", Balance: "0.00", YearOpening: "0.00",

@@ -96,7 +96,7 @@ func (w *world) setClock(text string) error {
 const realWait = 3 * time.Second
 
 // advanceClock moves the clock to a time. For more than a minute the clocks are set forward, all but the last seconds:
-// computing a day of heartbeats would take a minute of real time.
+// computing every timer of a day would be slow.
 func (w *world) advanceClock(at time.Time) error {
 	way := at.Sub(w.now())
 	if way < 0 && w.fed != nil {
@@ -136,7 +136,6 @@ func (w *world) startFederation() error {
 	}
 	w.clockAhead.Add(-int64(joinWait)) // the situation begins when all leaders have joined their peers
 	w.config.Clock = w.now
-	w.config.NoInboxes = true // Scenarios close a pair by removing its entry from the directory.
 	w.config.Cores = map[federation.Region]adapters.Core{}
 	for code, core := range w.cores {
 		w.config.Cores[code] = core

@@ -212,10 +212,10 @@ func (w *world) setPair(words []string) ([]string, error) {
 		d.Pairs = slices.DeleteFunc(slices.Clone(d.Pairs), func(p federation.Pair) bool {
 			return p.A == federation.Region(a) && p.B == federation.Region(b)
 		})
-		if slices.Contains(rest, "closed") {
-			return
-		}
 		p := federation.Pair{A: federation.Region(a), B: federation.Region(b), From: "1999-01-01"}
+		if slices.Contains(rest, "closed") {
+			p.From, p.Until = federation.NeverOpen, federation.NeverOpen
+		}
 		for _, kv := range given {
 			switch kv[0] {
 			case "from":

@@ -39,7 +39,7 @@ func withChangingHome(t *testing.T, act func(c *cashier, home *changingHome)) {
 	core := &refusingCore{SimCore: adaptertest.NewCore(0, time.Now, adaptertest.Faults{})}
 	home := &changingHome{homeCore: homeCore{SimCore: adaptertest.NewCore(0, time.Now, adaptertest.Faults{})}}
 	cores := map[federation.Region]adapters.Core{beijing: core, fuzhou: home}
-	withFederation(t, regiontest.Config{Cores: cores, NoInboxes: true}, func(w *world) {
+	withFederation(t, regiontest.Config{Cores: cores, ListsPairs: true}, func(w *world) {
 		c := &cashier{
 			world: w, core: core, at: shanghai,
 			son:    regiontest.NewEmployee("110000", "Son", 1, 0),

@@ -74,7 +74,6 @@ func startYears(t *testing.T) *years {
 			}
 		},
 	}
-	config.Timing.Heartbeat, config.Timing.Unreachable = 2*time.Minute, 6*time.Minute // each heartbeat is signed
 	f, err := regiontest.New(config)
 	y.world = &world{Federation: f, t: t, servers: map[federation.Region]*api.Server{}}
 	y.must(err)
@@ -89,7 +88,7 @@ func startYears(t *testing.T) *years {
 	y.visit, y.home = f.Regions[regiontest.Shanghai], f.Regions[regiontest.Beijing]
 	y.payer = regiontest.NewEmployee(string(y.home.Code), "赵大", 1, openingFen)
 	y.patient = regiontest.NewResident(string(y.visit.Code), "赵二", 2)
-	passTime(config.Timing.Heartbeat + time.Second)
+	passTime(regiontest.Joining)
 	y.openAccounts(y.payer, y.patient)
 	y.makeGrant(y.payer, y.patient)
 	return y

@@ -47,7 +47,7 @@ const (
 	Fuzhou   federation.Region = "350100"
 )
 
-// Config says what a Federation has. The zero value: the three pilot regions with Books and inboxes.
+// Config says what a Federation has. The zero value: the three pilot regions with Books.
 type Config struct {
 	Codes  []federation.Region // the regions that run
 	Absent []federation.Region // regions without nodes, which the test plays itself
@@ -72,12 +72,8 @@ type Config struct {
 	Like map[federation.Region]federation.Region
 	// Directory changes the first directory; nil: all pairs of regions are open.
 	Directory func(*federation.DirectoryData)
-	// NoInboxes lists all pairs in the first directory, so that the members use pair topics. Otherwise every member has
-	// an inbox, as in a new federation. Faults of a pair's lane apply on both routes, but a test that reads, writes or
-	// removes the records of such a lane needs NoInboxes.
-	NoInboxes bool
-	// PairTopics lists, for a region, the peers with which it keeps pair topics.
-	PairTopics map[federation.Region][]string
+	// ListsPairs gives every pair an entry in the first directory, as in a federation that has changed over to inboxes.
+	ListsPairs bool
 	// Clock is every node's wall clock; nil: time.Now. It may run ahead of the bubble's time and jump.
 	Clock func() time.Time
 	// Archives is a folder in which every node keeps archives of evidence. Each look for evidence makes an archive if
@@ -108,6 +104,7 @@ type Federation struct {
 	signed []byte
 
 	signatures signatures
+	secrets    sync.Map // for the tags of PublishParcel, by lane
 }
 
 // Region is one region. The embedded Node is its first one.
@@ -257,7 +254,7 @@ func (f *Federation) makeDirectory() error {
 			return err
 		}
 		r.Ring = r.Sealer.ring
-		m := federation.Member{Code: code, Name: "pool " + string(code), State: federation.MemberOpen, Protocol: 1}
+		m := federation.Member{Code: code, Name: "pool " + string(code), State: federation.MemberOpen}
 		for _, use := range []struct {
 			ring crypto.Use
 			dir  federation.KeyUse
@@ -268,12 +265,10 @@ func (f *Federation) makeDirectory() error {
 			}
 			m.Keys = append(m.Keys, k)
 		}
-		if !f.config.NoInboxes {
-			m.Protocol = federation.ProtocolInbox
-		}
+		m.Protocol = federation.ProtocolInbox
 		f.Data.Members = append(f.Data.Members, m)
 		for other := range f.Regions {
-			if code < other && f.config.NoInboxes {
+			if code < other && f.config.ListsPairs {
 				f.Data.Pairs = append(f.Data.Pairs, federation.Pair{A: code, B: other, From: "1999-01-01"})
 			}
 		}
@@ -390,7 +385,7 @@ func (f *Federation) makeNode(r *Region, n *Node) error {
 		Self: r.Code, Log: n.Log, Ledger: n.Ledger, Bus: f.bus, Sealer: r.Sealer, Ring: n.Ring, Vault: n.Vault,
 		Tickets: evidence.NewTickets(r.Code, r.Sealer), Core: f.config.Cores[r.Code], Now: r.clock, Random: fillRandom,
 		Logger: n.Logger(), Metrics: metrics, Audit: n.Audits.addEvent, Timing: f.config.Timing,
-		Archives: f.archiveFolder(r, n), MAC: r.Sealer.MAC, PairTopics: f.config.PairTopics[r.Code],
+		Archives: f.archiveFolder(r, n), MAC: r.Sealer.MAC,
 	})
 	if err != nil {
 		return err
@@ -466,33 +461,4 @@ func (r *Region) OpenAccounts(ctx context.Context, people ...Person) error {
 // ReadState reads the state of the region's first node.
 func (r *Region) ReadState(see func(v ledger.View) error) error {
 	return r.Log.ReadStale(func(rd consensus.Reader) error { return see(r.Ledger.View(rd)) })
-}
-
-// UnpackLane opens the parcels on the bus to a region, with the region's keys, from an index on. A parcel that cannot
-// be opened is an error.
-func (f *Federation) UnpackLane(lane federation.Lane, from int) ([]*federation.Opened, error) {
-	var out []*federation.Opened
-	records := f.Bus.Records(lane)
-	for i := from; i < len(records); i++ {
-		o, err := federation.Unpack(f.Directory, f.Regions[lane.To].Sealer, lane, f.config.Clock(), records[i].Value)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, o)
-	}
-	return out, nil
-}
-
-// PackParcel makes a parcel in the name of a region that the test plays.
-func (f *Federation) PackParcel(from federation.Region, c federation.Content) ([]byte, error) {
-	if c.ParcelID == ([federation.IDSize]byte{}) {
-		fillRandom(c.ParcelID[:])
-	}
-	if c.Time.IsZero() {
-		c.Time = f.config.Clock()
-	}
-	if c.Protocol == 0 {
-		c.Protocol = federation.ProtocolInbox
-	}
-	return federation.Pack(f.Directory, f.Regions[from].Sealer, from, c)
 }

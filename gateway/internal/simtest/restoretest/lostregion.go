@@ -67,7 +67,7 @@ func Run(t *testing.T, kind string, tags bool, act func(w *LostRegion)) {
 	core := kind != InBook
 	synctest.Test(t, func(t *testing.T) {
 		w := &LostRegion{Son: regiontest.NewResident(string(beijing), "王小刚", 5)}
-		config := regiontest.Config{NoInboxes: core} // so that most stories run on both routes
+		config := regiontest.Config{ListsPairs: core}
 		config.Clock = func() time.Time { return time.Now().Add(time.Duration(w.Skipped.Load())) }
 		if core {
 			w.Sim = adaptertest.NewCoreWith(adaptertest.SimOptions{
@@ -162,15 +162,6 @@ func (w *LostRegion) Begin() {
 	w.Restores++
 	w.Put(beijing, &ledger.BeginRecovery{Generation: w.Restores, Epoch: w.Regions[beijing].Exchange.NewEpoch()})
 	regiontest.PassTime(30 * time.Second)
-}
-
-// BeginUnheard begins a recovery in which a peer gets no queries. Only the dates of its heartbeats can then end the
-// scan of its pair topic.
-func (w *LostRegion) BeginUnheard() {
-	w.T.Helper()
-	if w.Begin(); w.Sim != nil {
-		regiontest.PassTime(federation.ClockSkewMax)
-	}
 }
 
 // Finish finishes Beijing's recovery.

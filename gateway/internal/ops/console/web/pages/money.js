@@ -36,11 +36,11 @@ function load() {
   );
 }
 
-/** @type {(d: api.Day, byInbox: boolean) => Cell} */
-function judgeDay(d, byInbox) {
+/** @type {(d: api.Day, isPeer: boolean) => Cell} */
+function judgeDay(d, isPeer) {
   if (d.found > 0) return { level: "down", text: t(`${d.found} 笔差异`, `Differences: ${d.found}`) };
   if (d.state === "closed") return { level: "good", text: t("已关账", "Closed") };
-  if (byInbox && !d.overdue && !d.compared && !d.payable?.movements && !d.receivable?.movements)
+  if (isPeer && !d.overdue && !d.compared && !d.payable?.movements && !d.receivable?.movements)
     return { level: "good", text: t("无流水", "No movements") };
   return d.overdue
     ? { level: "warn", text: t("逾期未关账", "Not closed by noon") }
@@ -50,10 +50,10 @@ function judgeDay(d, byInbox) {
 /** @type {(days: api.Day[], o: api.Overview) => Table} */
 function tabulateDays(days, o) {
   const yesterday = formatTime(readClock() - 86400e3).slice(0, 10);
-  // A peer that was never compared has a row too: silence is no agreement. With an inbox, an empty day has no record.
-  const inboxes = new Set(o.neighbours.filter((n) => n.route === "inbox").map((n) => n.region));
+  // A peer that was never compared has a row too: silence is no agreement. An empty day has no record.
+  const peers = new Set(o.neighbours.map((n) => n.region));
   const unknown = [...new Set(days.map((d) => d.peer))]
-    .filter((peer) => !hasManyPeers(o) || !inboxes.has(peer))
+    .filter((peer) => !hasManyPeers(o) || !peers.has(peer))
     .filter((peer) => !days.some((d) => d.peer === peer && d.day === yesterday))
     .map((peer) => ({ peer, day: yesterday, state: "open", overdue: false, found: 0 }));
   /** @type {api.Day[]} */
@@ -65,7 +65,7 @@ function tabulateDays(days, o) {
     rows: shown.map((d) => [
       d.peer === "core" ? t("核心系统", "Core system") : nameRegion(d.peer),
       d.day,
-      judgeDay(d, inboxes.has(d.peer)),
+      judgeDay(d, peers.has(d.peer)),
       ...[d.payable?.owed, d.receivable?.owed, d.net].map((yuan) => ({ yuan })),
     ]),
     urgent: !!open,

@@ -24,11 +24,7 @@ let search = ""; // It is not in the address, because an operator might type a p
 /** @param {number} ms */
 const formatAnswer = (ms) => (ms ? `${ms} ms` : t("无数据", "no data"));
 
-/** @param {api.Neighbour} n */
-const nameRoute = (n) =>
-  ({ inbox: t("收件箱", "Inbox"), pair_topics: t("专用主题", "Pair topics") })[n.route ?? ""] ?? "—";
-
-/** A peer with an inbox sends nothing while it is idle. @param {api.Neighbour} n */
+/** A peer sends nothing while it is idle. @param {api.Neighbour} n */
 const formatHeard = (n) => (!n.heard && n.pay.level === "good" ? t("空闲", "Idle") : formatAgo(n.heard));
 
 /** @type {(n: api.Neighbour) => [string, string][]} */
@@ -50,7 +46,6 @@ function listFacts(n) {
     [t("近一小时响应", "Response time, last hour"), formatAnswer(n.traffic.answer_ms)],
     [t("上周同时段", "A week ago"), formatAnswer(n.traffic.last_week_ms)],
     [t("互通", "Payments with this peer"), words[n.pair] ?? n.pair],
-    [t("传输方式", "Route"), nameRoute(n)],
   ];
 }
 
@@ -112,7 +107,6 @@ function listShown(o) {
 const listHeader = () => [
   t("统筹区", "Peer"),
   t("状态", "Status"),
-  t("传输方式", "Route"),
   t("最近联络", "Last contact"),
   t("待确认报文", "Unacknowledged"),
   t("近一小时响应", "Response time"),
@@ -125,7 +119,6 @@ const drawRow = (n) => [
     h("small", {}, n.region, n.province && ` · ${say(n.province)}`),
   ],
   [drawJudgement(n.pay), hasProblem(n) && drawContact(n.region)],
-  nameRoute(n),
   formatHeard(n),
   String(n.waiting),
   formatAnswer(n.traffic.answer_ms),
@@ -161,19 +154,10 @@ function drawSearch(o, found) {
     redraw();
   };
   const all = o.neighbours.length;
-  const inboxes = o.neighbours.filter((n) => n.route === "inbox").length;
   return h(
     "div.card",
     { id: "peer-search", role: "search" },
     h("h2", {}, t(`${all} 个对端统筹区`, `Peers: ${all}`), all > 0 && ` · ${summarizePeers(o.neighbours)}`),
-    h(
-      "small",
-      {},
-      t(
-        `经收件箱 ${inboxes} 个，经专用主题 ${all - inboxes} 个`,
-        `By inbox: ${inboxes}. By pair topics: ${all - inboxes}.`,
-      ),
-    ),
     drawField(t("按代码、名称或省份查找", "Search by code, name or province"), "peer", {
       type: "search",
       value: search,
