@@ -135,7 +135,23 @@ func TestSmallModelKeepsEveryFlag(t *testing.T) {
 	}
 }
 
-// TestCommandsOverrideIsOffline: a method with another name would compile, and the one of cli.Remote would apply.
+// TestEveryConnectionIsFilledIn: a command that embedded cli.Remote would compile, and ignore the profile.
+func TestEveryConnectionIsFilledIn(t *testing.T) {
+	t.Parallel()
+	program := describe(t.Context(), &cli.Program{})
+	parser, err := program.NewParser(&commandLine{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, leaf := range parser.Model.Leaves(false) {
+		_, isRemote := leaf.Target.Addr().Interface().(cli.RemoteCommand)
+		if !isRemote && slices.ContainsFunc(leaf.Flags, func(f *kong.Flag) bool { return f.Name == "session" }) {
+			t.Errorf("gateway %s must embed cli.RemoteFlags", leaf.Path())
+		}
+	}
+}
+
+// TestCommandsOverrideIsOffline: a method with another name would compile, and that of cli.RemoteFlags would apply.
 func TestCommandsOverrideIsOffline(t *testing.T) {
 	t.Parallel()
 	for _, line := range []string{

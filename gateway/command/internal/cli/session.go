@@ -43,13 +43,13 @@ func (r Remote) readToken() string {
 }
 
 // Logout is the command gateway logout.
-type Logout struct{ Remote }
+type Logout struct{ RemoteFlags }
 
 // Run ends the session, and removes its token in any case.
 func (l *Logout) Run(ctx context.Context, p *Program) error {
-	l.profileLogin = nil
-	_, err := l.DoJSON(ctx, p, http.MethodDelete, sessionsPath, nil)
-	if path, none := l.TokenFile(); none == nil {
+	l.Remote.profileLogin = nil
+	_, err := l.Remote.DoJSON(ctx, p, http.MethodDelete, sessionsPath, nil)
+	if path, none := l.Remote.TokenFile(); none == nil {
 		if gone := os.Remove(path); gone != nil && !errors.Is(gone, os.ErrNotExist) {
 			err = errors.Join(err, gone)
 		}

@@ -72,7 +72,7 @@ func (s *rotationStart) Run(ctx context.Context, p *cli.Program) error {
 	return s.send(ctx, p, "/admin/v1/keys/rotate", s.Use)
 }
 
-type rotationShow struct{ cli.Remote }
+type rotationShow struct{ cli.RemoteFlags }
 
 // Run prints the progress.
 func (s *rotationShow) Run(ctx context.Context, p *cli.Program) error {

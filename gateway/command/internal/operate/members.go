@@ -129,11 +129,11 @@ func (r *memberRemove) Run(ctx context.Context, p *cli.Program) error {
 	return changeMembers(ctx, p, r.Remote, "/"+url.PathEscape(r.ID)+"/remove", nil)
 }
 
-type memberCancel struct{ cli.Remote }
+type memberCancel struct{ cli.RemoteFlags }
 
 // Run cancels the change.
 func (c *memberCancel) Run(ctx context.Context, p *cli.Program) error {
-	if _, err := c.DoJSON(ctx, p, http.MethodPost, membersPath+"/cancel", nil); err != nil {
+	if _, err := c.Remote.DoJSON(ctx, p, http.MethodPost, membersPath+"/cancel", nil); err != nil {
 		return err
 	}
 	return p.Print("canceled: a new member that cannot vote yet will be removed / 已取消：尚无投票权的新成员将被移除\n")

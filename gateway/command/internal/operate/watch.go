@@ -29,7 +29,7 @@ const (
 )
 
 // Console is the command gateway console.
-type Console struct{ cli.Remote }
+type Console struct{ cli.RemoteFlags }
 
 // Run prints the address. It starts no browser, since other users of the machine can read a process's arguments.
 func (c *Console) Run(ctx context.Context, p *cli.Program) error {
@@ -37,7 +37,7 @@ func (c *Console) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	address := strings.TrimSuffix(c.Address(), "/") + "/console/"
+	address := strings.TrimSuffix(c.Remote.Address(), "/") + "/console/"
 	if got.Code != "" {
 		address += "#code=" + got.Code
 		p.Warn("请在一分钟内用浏览器打开；仅可使用一次，勿转发。 / " +
