@@ -92,7 +92,7 @@ func serveBatches(c *kfake.Cluster, batches *[][]byte) {
 func TestPoisonedInbox(t *testing.T) {
 	t.Parallel()
 	runVirtual(t, 1, func(t *testing.T, c *kfake.Cluster, bus *kafkabus.Bus) {
-		if err := bus.Ready(t.Context(), []federation.Lane{inbox}); err != nil {
+		if err := bus.Ready(t.Context(), []federation.Lane{inbox, {}}); err != nil {
 			t.Fatal(err)
 		}
 		var batches [][]byte
@@ -100,6 +100,9 @@ func TestPoisonedInbox(t *testing.T) {
 		for name, poison := range poisonedBatches() {
 			batches = [][]byte{poison, encodeBatch(1, kmsg.Record{Value: []byte("honest")}, nil)}
 			for _, l := range []federation.Lane{inbox, {}} {
+				if l != inbox && name != "compressed" { // Only the authority writes to the directory topic.
+					continue
+				}
 				records, next, err := bus.Fetch(t.Context(), l, 0)
 				if err == nil && next == 1 {
 					var more []federation.Record

@@ -82,7 +82,7 @@ func TestFaultsFollowTheSeed(t *testing.T) {
 				}
 			}
 			time.Sleep(2 * membus.ReorderMax)
-			for _, r := range b.Records(lane) {
+			for _, r := range b.Records(federation.Inbox(lane.To)) {
 				out += string(r.Value) + " "
 			}
 			if err := b.Close(); err != nil {

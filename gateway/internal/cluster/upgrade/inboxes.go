@@ -6,6 +6,7 @@ package upgrade
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"time"
 
 	"gongji/federation"
@@ -31,10 +32,17 @@ func listWithoutInbox(in *ledger.InForce) []federation.Region {
 	return in.Directory.ListWithoutInbox(in.Self)
 }
 
+// isRecovering also covers a finished recovery that has yet to be compared with every peer that lacks an inbox.
+func isRecovering(in *ledger.InForce) bool {
+	h := &in.History
+	isCutOff := func(peer federation.Region) bool { return !in.ByInbox(peer) && !h.IsUnsettled(peer) }
+	return h.Stage != ledger.StageOpen || len(h.Unsettled) > 0 && !slices.ContainsFunc(in.Peers(), isCutOff)
+}
+
 // findPairTopics returns why this node must not start, according to its own state.
 func (u *Upgrader) findPairTopics() error {
 	in := u.Ledger.InForce()
-	if u.hasStarted.Load() || in.Format != ledger.FormatServed || in.History.Stage != ledger.StageOpen {
+	if u.hasStarted.Load() || in.Format != ledger.FormatServed || isRecovering(&in) {
 		return nil
 	}
 	lacking := listWithoutInbox(&in)
@@ -56,7 +64,7 @@ func (u *Upgrader) checkInboxes(ctx context.Context) error {
 	}
 	isCurrent := isOpen(u.Ledger) && u.catchUp(ctx)
 	in := u.Ledger.InForce()
-	isOld := in.Format < ledger.FormatServed || in.History.Stage != ledger.StageOpen
+	isOld := in.Format < ledger.FormatServed || isRecovering(&in)
 	if isOld && len(listWithoutInbox(&in)) > 0 {
 		if err := u.Excuse.AwaitInboxes(); err != nil { // Older and restored data always opens.
 			u.Logger.WarnContext(ctx, "failed to write a marker file", slog.String("error", err.Error()))

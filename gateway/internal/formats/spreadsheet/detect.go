@@ -47,17 +47,9 @@ func readBook(file *io.SectionReader) (book, bool, error) {
 	case markupStart.MatchString(text), titledTable.MatchString(text):
 		b, err = readMarkup(file, text)
 	default:
-		return nil, false, cmp.Or(notATable(text), checkEncoding(head[:n]))
+		return nil, false, notATable(text)
 	}
 	return b, true, err
-}
-
-// checkEncoding rejects a plain text that would be decoded wrongly.
-func checkEncoding(head []byte) error {
-	if err := textfile.Check(head); err != nil {
-		return fmt.Errorf("%w: %w", ErrFile, err)
-	}
-	return nil
 }
 
 // decodeHead returns the beginning of a text without leading white space.

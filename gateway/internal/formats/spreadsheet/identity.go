@@ -158,8 +158,8 @@ var maskedName = regexp.MustCompile(`某|\p{Han}([a-z]|x+)($|\p{Han})|^([a-z]|x+
 // latinGarble is what GBK looks like when it is read as Windows-1252.
 var latinGarble = regexp.MustCompile(`[\x{a1}-\x{ff}]{4}`)
 
-// gbkAsUTF8 is what GBK looks like when it happens to be valid UTF-8: only characters of two bytes.
-var gbkAsUTF8 = regexp.MustCompile(`^[\x{80}-\x{7ff}]+$`)
+// gbkAsUTF8 is what GBK looks like when it happens to be valid UTF-8, and passes textfile.Check.
+var gbkAsUTF8 = regexp.MustCompile(`^[\x{80}-\x{ff}]+$`)
 
 func isDamagedName(name string) bool {
 	if strings.ContainsAny(name, "?？*＊#&%\\¿") || strings.ContainsFunc(name, isStraySymbol) ||

@@ -45,8 +45,10 @@ func decodeMarkup(open opener, label string) (opener, error) {
 	if m := declaredCharset.FindSubmatch(head); m != nil {
 		label = string(m[1])
 	}
-	if detected == textfile.Unicode && isAmbiguous(sample()) {
+	if err = textfile.Check(open(), detected); errors.Is(err, textfile.ErrAmbiguous) && label != "" {
 		detected = textfile.GB18030 // The declaration decides.
+	} else if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrFile, err)
 	}
 	decoder := detected.Decoder
 	if declared, unknown := htmlindex.Get(cmp.Or(label, "utf-8")); detected == textfile.GB18030 && unknown == nil {
@@ -59,11 +61,6 @@ func decodeMarkup(open opener, label string) (opener, error) {
 		}
 	}
 	return func() io.Reader { return transform.NewReader(open(), decoder()) }, nil
-}
-
-func isAmbiguous(text io.Reader) bool {
-	data, _ := io.ReadAll(text) // Detect has read this without an error.
-	return errors.Is(textfile.Check(data), textfile.ErrAmbiguous)
 }
 
 // isValid reports whether a text can be decoded without losing a character.

@@ -13,7 +13,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"golang.org/x/text/transform"
 
@@ -58,6 +57,9 @@ func readText(file *io.SectionReader, o Options) (*Table, error) {
 	if err != nil {
 		return nil, fmt.Errorf("spreadsheet: %w", err)
 	}
+	if err = textfile.Check(open(), encoded); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrFile, err)
+	}
 	decode := func() io.Reader { return transform.NewReader(open(), encoded.Decoder()) }
 	head, err := io.ReadAll(io.LimitReader(decode(), probeSize))
 	if err != nil {
@@ -75,9 +77,6 @@ func readText(file *io.SectionReader, o Options) (*Table, error) {
 		t.about.Format = "TSV"
 	}
 	err = t.findHeader()
-	if t.problem != nil && encoded == textfile.GB18030 && bytes.ContainsRune(head, utf8.RuneError) {
-		t.problem = fmt.Errorf("%w: %w", ErrFile, textfile.ErrText) // One broken byte of UTF-8 garbles all headings.
-	}
 	t.layout.strict, t.layout.commas = true, comma == ','
 	return t, cmp.Or(err, t.problem)
 }

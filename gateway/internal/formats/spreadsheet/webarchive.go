@@ -9,23 +9,21 @@ import (
 	"compress/flate"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"io"
 	"mime/multipart"
 	"mime/quotedprintable"
-	"net/mail"
 	"net/textproto"
 	"path"
 	"regexp"
 	"strconv"
 	"strings"
-
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 )
 
 var (
 	archiveStart    = regexp.MustCompile(`(?i)^(mime-version|content-type|from|subject|date|x-document-type):`)
 	archiveType     = regexp.MustCompile(`(?im)^\s*content-type:\s*(multipart/|text/html)`)
+	archiveField    = regexp.MustCompile(`(?i)content-[a-z-]+:.*`)
 	archiveCharset  = regexp.MustCompile(`(?i)\bcharset\s*=\s*"?([\w-]+)`)
 	archiveBoundary = regexp.MustCompile(`(?i)\bboundary\s*=\s*(?:"([^"\r\n]+)"|([^\s;]+))`)
 )
@@ -39,39 +37,80 @@ type archivePart struct {
 // readParts returns the pages and styles of an archive. They are kept in memory, because a page is read more than once,
 // and the styles may follow it.
 func (a *archive) readParts(file *io.SectionReader, head string) ([]archivePart, error) {
-	text := transform.NewReader(openSection(file)(), unicode.BOMOverride(transform.Nop))
-	m := archiveBoundary.FindStringSubmatch(head)
-	if m == nil { // The archive is a single page.
-		message, err := mail.ReadMessage(text)
-		if err != nil {
-			return nil, errBadArchive()
-		}
-		part, err := a.keepPart(textproto.MIMEHeader(message.Header), message.Body)
-		return []archivePart{part}, err
+	text := openSection(file)()
+	boundary := "single page"
+	if m := archiveBoundary.FindStringSubmatch(head); m != nil {
+		boundary = m[1] + m[2]
+	} else {
+		text = io.MultiReader(strings.NewReader("--"+boundary+"\n"), text, strings.NewReader("\n--"+boundary+"--"))
 	}
+	lines := &archiveLines{text: bufio.NewReaderSize(text, probeSize), boundary: "--" + boundary}
 	var parts []archivePart
-	for r := multipart.NewReader(text, m[1]+m[2]); len(parts) <= partsMax; {
+	for r := multipart.NewReader(lines, boundary); len(parts) <= partsMax; {
+		var part archivePart
 		next, err := r.NextRawPart()
-		switch {
-		case err == io.EOF && endsWith(file, "--"+m[1]+m[2]+"--"): //nolint:errorlint // A wrapped io.EOF is a cut.
-			return parts, nil
-		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-			return nil, errCutOff()
-		case err != nil:
-			return nil, errBadArchive()
+		if err == nil {
+			part, err = a.keepPart(next.Header, next)
 		}
-		part, err := a.keepPart(next.Header, next)
-		if parts = append(parts, part); err != nil {
+		switch {
+		case err == nil:
+			parts = append(parts, part)
+		case errors.Is(err, ErrFile):
 			return nil, err
+		case lines.isCutOff:
+			return nil, errCutOff()
+		case errors.Is(err, io.EOF):
+			return parts, nil
+		default:
+			return nil, errBadArchive()
 		}
 	}
 	return nil, errTooLarge()
 }
 
-// endsWith looks for the closing boundary, because package multipart also returns io.EOF for a cut within a header.
-func endsWith(file *io.SectionReader, boundary string) bool {
-	tail, err := io.ReadAll(io.NewSectionReader(file, max(file.Size()-probeSize, 0), probeSize))
-	return err == nil && bytes.Contains(tail, []byte(boundary))
+// archiveLines corrects the boundaries and headers of an archive. Exports write them from templates, with indentation
+// and mixed line ends, and package multipart would then skip parts or merge them.
+type archiveLines struct {
+	text     *bufio.Reader
+	boundary string
+	rest     []byte // of the current line
+
+	inHeader, hasField, isClosed, isCutOff bool
+}
+
+func (l *archiveLines) Read(p []byte) (int, error) {
+	for len(l.rest) == 0 {
+		line, err := l.text.ReadSlice('\n')
+		if l.isClosed || len(line) == 0 && err != nil {
+			l.isCutOff = !l.isClosed
+			return 0, cmp.Or(err, io.EOF)
+		}
+		l.rest = l.correct(line)
+	}
+	n := copy(p, l.rest)
+	l.rest = l.rest[n:]
+	return n, nil
+}
+
+func (l *archiveLines) correct(line []byte) []byte {
+	trimmed := bytes.TrimSpace(line)
+	end, isBoundary := bytes.CutPrefix(trimmed, []byte(l.boundary))
+	switch {
+	case isBoundary && (len(end) == 0 || string(end) == "--"):
+		l.inHeader, l.hasField, l.isClosed = true, false, len(end) > 0
+		return fmt.Appendf(nil, "\r\n%s\r\n", trimmed)
+	case !l.inHeader:
+		return line
+	case len(trimmed) == 0 && l.hasField:
+		l.inHeader = false
+		return []byte("\r\n")
+	case archiveField.Match(trimmed):
+		l.hasField = true
+		return fmt.Appendf(nil, "%s\r\n", archiveField.Find(trimmed))
+	case l.hasField && archiveCharset.Match(trimmed):
+		return fmt.Appendf(nil, " %s\r\n", trimmed)
+	}
+	return nil
 }
 
 // keepPart decodes a part, and compresses it if it is text.
@@ -89,19 +128,16 @@ func (a *archive) keepPart(header textproto.MIMEHeader, body io.Reader) (archive
 	switch strings.ToLower(header.Get("Content-Transfer-Encoding")) {
 	case "base64":
 		body = base64.NewDecoder(base64.StdEncoding, body)
-	case "quoted-printable": // Exports write lines of any length, and may end with a soft line break.
-		a.lines.Reset(io.MultiReader(body, strings.NewReader("\r\n")))
+	case "quoted-printable": // Exports write lines of any length.
+		a.lines.Reset(body)
 		body = quotedprintable.NewReader(a.lines)
 	}
 	var packed bytes.Buffer
 	a.book.packer.Reset(&packed)
 	_, err := io.Copy(a.book.packer, io.LimitReader(body, FileMax))
 	p.open = func() io.Reader { return flate.NewReader(bytes.NewReader(packed.Bytes())) }
-	switch err = cmp.Or(err, a.book.packer.Close()); {
-	case errors.Is(err, io.ErrUnexpectedEOF):
-		return p, errCutOff()
-	case err != nil:
-		return p, errBadArchive()
+	if err = cmp.Or(err, a.book.packer.Close()); err != nil {
+		return p, err
 	}
 	if a.kept += packed.Len(); a.kept > stringsMax {
 		return p, errTooLarge()

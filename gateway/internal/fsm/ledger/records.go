@@ -234,7 +234,7 @@ type TokenRecord struct{ Person string }
 type PairRecord struct{ GrantID string }
 
 // LinkRecord is the state of the link with one peer: both directions. NextOffset is a position in the peer's pair
-// topic, which releases until 0.6.0 read. It is zero after a delivery in FormatResults.
+// topic, which releases until 0.6.0 read.
 type LinkRecord struct {
 	Out        federation.Out
 	In         federation.In

@@ -74,22 +74,24 @@ func TestMessagesWaitForInboxes(t *testing.T) {
 func TestBackupFromTheTimeOfPairTopics(t *testing.T) {
 	t.Parallel()
 	readPairTopic := func(w *restoretest.LostRegion) { w.Put(beijing, &ledger.Deliver{Peer: shanghai, NextOffset: 256}) }
+	changeOver := func(w *restoretest.LostRegion) {
+		setProtocols(w.ThreeRegions, federation.ProtocolWallet)
+		setProtocols(w.ThreeRegions, federation.ProtocolInbox)
+		w.Data.Pairs = nil
+		w.Must(w.UpdateDirectory(w.T.Context()))
+	}
 	for name, c := range map[string]struct {
 		before     func(w *restoretest.LostRegion)
 		isComplete bool
 	}{
-		"only the inbox":   {func(*restoretest.LostRegion) {}, true},
-		"a stored offset":  {readPairTopic, false},
-		"a later delivery": {func(w *restoretest.LostRegion) { readPairTopic(w); w.Pay(beijing, w.Niece, "new", "1.00") }, true},
-		"no secret yet": {func(w *restoretest.LostRegion) {
-			w.Bus.Cut(federation.Lane{From: shanghai, To: beijing})
-			setProtocols(w.ThreeRegions, federation.ProtocolWallet)
-			setProtocols(w.ThreeRegions, federation.ProtocolInbox)
-		}, false},
+		"only the inbox":      {func(*restoretest.LostRegion) {}, true},
+		"a stored offset":     {readPairTopic, false},
+		"a recent changeover": {changeOver, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			restoretest.With(t, true, true, func(w *restoretest.LostRegion) {
-				passTime(2 * time.Second)
+			config := regiontest.Config{ListsPairs: true, Format: ledger.FormatServed}
+			withInboxes(t, config, func(three *restoretest.ThreeRegions) {
+				w := &restoretest.LostRegion{ThreeRegions: three}
 				c.before(w)
 				w.TakeBackup()
 				w.Bus.Cut(federation.Lane{From: beijing, To: shanghai})

@@ -252,3 +252,26 @@ func TestClearingAfterRestores(t *testing.T) {
 		}
 	})
 }
+
+func (w *days) makeRound(lines ...ledger.ClearingLine) *ledger.Round {
+	c := w.clearAt(fuzhou)
+	r := &ledger.Round{Month: c.FindLastMonth(), Organizer: fuzhou, At: c.Now().Truncate(time.Second), Lines: lines}
+	r.Transfers, _ = rounds.PlanTransfers(lines)
+	sum := w.Root.Hash([]byte(roundText(r)))
+	r.ID = fmt.Sprintf("%s-%x", r.Month.String()[:7], sum[:12])
+	return r
+}
+
+func roundText(r *ledger.Round) string {
+	name := r.Month.String()[:7]
+	text := fmt.Sprintf("gongji clearing 1\nmonth %s organizer %s at %s fewest false\n", name, fuzhou,
+		r.At.UTC().Format(time.RFC3339Nano))
+	for _, l := range r.Lines {
+		text += fmt.Sprintf("%s days %08x: %s owes %d, %s owes %d\n", l.Month.String()[:7], l.Days, l.A, l.AToB.Fen(), l.B,
+			l.BToA.Fen())
+	}
+	for _, t := range r.Transfers {
+		text += fmt.Sprintf("%s pays %s %d\n", t.From, t.To, t.Amount.Fen())
+	}
+	return text
+}

@@ -15,19 +15,9 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/clearing"
 	"gongji/gateway/internal/settlement/reconcile"
-	"gongji/gateway/internal/settlement/rounds"
 	"gongji/gateway/internal/simtest/regiontest"
 	"gongji/gateway/internal/support/record"
 )
-
-func (w *days) makeRound(lines ...ledger.ClearingLine) *ledger.Round {
-	c := w.clearAt(fuzhou)
-	r := &ledger.Round{Month: c.FindLastMonth(), Organizer: fuzhou, At: c.Now().Truncate(time.Second), Lines: lines}
-	r.Transfers, _ = rounds.PlanTransfers(lines)
-	sum := w.Root.Hash([]byte(roundText(r)))
-	r.ID = fmt.Sprintf("%s-%x", r.Month.String()[:7], sum[:12])
-	return r
-}
 
 // readDuties returns what a region is told to pay in the last month's rounds, and its open alarms and uncleared rows.
 func (w *days) readDuties(at federation.Region) (money.Amount, []string, int) {

@@ -62,14 +62,15 @@ func (l *leftovers) takeMessages(o *federation.Opened, self federation.Region, n
 	}
 }
 
-// listLeftovers implements recovery.Rebuilder.Leftovers.
+// listLeftovers implements recovery.Rebuilder.Leftovers. A source with an offset may have written to its pair topic,
+// which only releases until 0.6.0 read.
 func (s *Exchange) listLeftovers(source *ledger.Source) ([]string, bool) {
 	t := s.term.Load()
 	if t == nil {
 		return nil, false
 	}
 	p := t.peer(source.Region)
-	if p == nil || t.mayHaveUsedPairTopic(p, source) || !t.hasScannedInbox() {
+	if p == nil || source.Offset != 0 || !t.hasScannedInbox() {
 		return nil, false
 	}
 	l := &p.leftovers
@@ -81,13 +82,32 @@ func (s *Exchange) listLeftovers(source *ledger.Source) ([]string, bool) {
 	return lists.Keys(l.ids), true
 }
 
-// mayHaveUsedPairTopic reports whether the backup is from a time at which the peer may have written to a topic of its
-// own, which only releases until 0.6.0 read. Either the backup has an offset in that topic, or the pair has the entry
-// that such a topic needed and the backup has no secret of the peer's inbox.
-func (t *term) mayHaveUsedPairTopic(p *peer, source *ledger.Source) bool {
-	in := t.s.Ledger.InForce()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	hadSecret := !p.contact.since.IsZero() && !p.contact.since.After(in.History.LostFrom)
-	return source.Offset != 0 || !hadSecret && in.Directory.HasPair(in.Self, p.region)
+// changeoverMax is how long a region of 0.6.0 may use a pair topic after the directory has given both sides inboxes.
+const changeoverMax = 24 * time.Hour
+
+// findPairTopics returns the peers that a directory has connected by pair topics during or shortly before the time
+// that a restore has lost.
+func (s *Exchange) findPairTopics(in *ledger.InForce) (map[federation.Region]bool, error) {
+	found := map[federation.Region]bool{}
+	if len(in.History.Opaque) == 0 {
+		return found, nil
+	}
+	return found, s.readOwnState(func(v ledger.View) error {
+		for version := in.Directory.Version(); version > 0; version-- {
+			d, err := s.Ledger.Directory(v, version)
+			if err != nil {
+				return err
+			}
+			if d == nil { // This region has skipped that version.
+				continue
+			}
+			for _, peer := range d.Peers(s.Self) {
+				found[peer] = found[peer] || !d.ByInbox(s.Self, peer)
+			}
+			if in.History.LostFrom.Sub(d.Issued()) > changeoverMax {
+				break
+			}
+		}
+		return nil
+	})
 }

@@ -71,7 +71,7 @@ func (t *term) watchPeers(ctx context.Context) error {
 		}
 	}()
 	var joined ledger.InForce
-	var readInbox sync.Once
+	isReading := false
 	for ; ctx.Err() == nil; leader.Pause(ctx, watchEvery) {
 		t.listeningSince(t.s.Now())
 		in := t.s.Ledger.InForce()
@@ -84,7 +84,7 @@ func (t *term) watchPeers(ctx context.Context) error {
 			continue
 		}
 		if changed {
-			if err := t.joinPeers(&in); err != nil {
+			if err := t.joinPeers(&in, isReading); err != nil {
 				return err
 			}
 			joined = in
@@ -92,23 +92,31 @@ func (t *term) watchPeers(ctx context.Context) error {
 		if err := t.followLinks(); err != nil {
 			return err
 		}
-		if in.Directory.HasInbox(t.s.Self) {
-			readInbox.Do(func() { t.spawn(t.runInbox) })
+		if in.Directory.HasInbox(t.s.Self) && !isReading {
+			isReading = true
+			t.spawn(t.runInbox)
 		}
 	}
 	return nil
 }
 
-// joinPeers adds the directory's new peers.
-func (t *term) joinPeers(in *ledger.InForce) error {
+// joinPeers adds the directory's new peers. With isLate, the inbox's reader may have skipped their records.
+func (t *term) joinPeers(in *ledger.InForce, isLate bool) error {
 	// The node declares the peers up to two seconds later. Until then, the first probes would make series for all of them.
 	t.s.Metrics.Peers.SetCount(len(in.Directory.Peers(t.s.Self)))
+	hadPairTopic, err := t.s.findPairTopics(in)
+	if err != nil {
+		return err
+	}
 	peers := in.Peers()
 	for _, region := range peers {
 		if t.peer(region) != nil || !in.Directory.ByInbox(in.Self, region) {
 			continue
 		}
 		p := t.newPeer(region)
+		if hadPairTopic[region] || isLate {
+			p.leftovers.noteGap()
+		}
 		if err := t.loadContact(p, len(peers)); err != nil {
 			return err
 		}

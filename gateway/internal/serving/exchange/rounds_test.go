@@ -34,20 +34,6 @@ func (w *days) listOffer(at federation.Region) []ledger.ClearingLine {
 	return w.askAsFuzhou(at, &ledger.ClearingAsk{Offer: w.clearAt(fuzhou).FindLastMonth(), Page: 1}).Lines
 }
 
-func roundText(r *ledger.Round) string {
-	name := r.Month.String()[:7]
-	text := fmt.Sprintf("gongji clearing 1\nmonth %s organizer %s at %s fewest false\n", name, fuzhou,
-		r.At.UTC().Format(time.RFC3339Nano))
-	for _, l := range r.Lines {
-		text += fmt.Sprintf("%s days %08x: %s owes %d, %s owes %d\n", l.Month.String()[:7], l.Days, l.A, l.AToB.Fen(), l.B,
-			l.BToA.Fen())
-	}
-	for _, t := range r.Transfers {
-		text += fmt.Sprintf("%s pays %s %d\n", t.From, t.To, t.Amount.Fen())
-	}
-	return text
-}
-
 // signAsFuzhou has Fuzhou collect all signatures under what the other parties offer, without deciding the round.
 func (w *days) signAsFuzhou(parties ...federation.Region) *ledger.Round {
 	w.T.Helper()
@@ -76,9 +62,11 @@ func (w *days) signAsFuzhou(parties ...federation.Region) *ledger.Round {
 func (w *days) clearInLineRound(others ...federation.Region) {
 	w.T.Helper()
 	r := w.signAsFuzhou(others...)
-	for _, party := range append(others, fuzhou) {
+	for _, party := range others {
 		w.askAsFuzhou(party, &ledger.ClearingAsk{Keep: r})
 	}
+	_, err := w.Regions[fuzhou].Put(w.T.Context(), &ledger.KeepRound{Round: *r})
+	w.Must(err)
 }
 
 // wantStopped compares the reasons of a region's rounds that must not be paid.

@@ -1,6 +1,7 @@
 package textfile
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"io"
@@ -54,28 +55,49 @@ var (
 
 var unmarkedUTF16 = regexp.MustCompile(`\x00[0-9A-Za-z]\x00[0-9A-Za-z]\x00`)
 
-// Check returns ErrUnmarked or ErrAmbiguous for a text, or the beginning of one, that Detect would get wrong. A few
-// characters of GBK are often also valid UTF-8, where they are letters of other alphabets.
-func Check(text []byte) error {
-	highest := rune(0)
-	for _, r := range string(text) {
-		highest = max(highest, r) // An invalid byte counts as U+FFFD.
-	}
-	switch {
-	case !bytes.HasPrefix(text, []byte{0xff}) && !bytes.HasPrefix(text, []byte{0xfe}) && unmarkedUTF16.Match(text):
+// Limits of Check.
+const (
+	headSize  = 4096 // bytes that show UTF-16 without a mark
+	brokenMax = 1000 // bytes in a text that is taken for damaged UTF-8
+)
+
+// Check returns an error for a text that would be misread in the encoding that Detect has found. GBK can happen to be
+// valid UTF-8, where it has only characters of two bytes. UTF-8 with a broken byte can be valid GBK.
+func Check(text io.Reader, found Charset) error {
+	r := bufio.NewReaderSize(text, headSize)
+	head, _ := r.Peek(headSize) // The loop gets the same error.
+	if len(head) > 0 && head[0] < 0xfe && unmarkedUTF16.Match(head) {
 		return ErrUnmarked
-	case highest > 0xff && utf8.RuneLen(highest) == 2:
-		return ErrAmbiguous
+	}
+	var short, long, broken int
+	for broken < brokenMax && (found == GB18030 || long+broken == 0) {
+		c, size, err := r.ReadRune()
+		switch {
+		case errors.Is(err, io.EOF) && found == Unicode && short > 0:
+			return ErrAmbiguous
+		case errors.Is(err, io.EOF) && long > max(short, 3*broken):
+			return ErrText
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return err
+		case size > 2:
+			long++
+		case c == utf8.RuneError:
+			broken++
+		case c > 0xff: // not the signs of Latin-1, such as the separator in names
+			short++
+		}
 	}
 	return nil
 }
 
 // DecodeText decodes a whole small text, such as a file of configuration. Errors: ErrText and those of Check.
 func DecodeText(data []byte) ([]byte, error) {
-	if err := Check(data); err != nil {
+	c, _ := Detect(bytes.NewReader(data)) // Reading from memory cannot fail.
+	if err := Check(bytes.NewReader(data), c); err != nil {
 		return nil, err
 	}
-	c, _ := Detect(bytes.NewReader(data)) // Reading from memory cannot fail.
 	out, _, err := transform.Bytes(c.Decoder(), data)
 	if err != nil || bytes.ContainsRune(out, utf8.RuneError) && !utf8.Valid(data) {
 		return nil, ErrText

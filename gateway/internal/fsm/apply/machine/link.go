@@ -45,7 +45,7 @@ func deliverLocal(x *journal.Tx, now time.Time) {
 // messages from this region's outbox. The newest one is kept as a receipt, which proves that the peer has them.
 func deliverParcels(x *journal.Tx, now time.Time, c *ledger.Deliver) state.Outcome {
 	link := x.PeerLink(c.Peer)
-	if c.NextOffset != 0 || !x.ReplaysBefore(ledger.FormatResults) { // From then on, no node reads a pair topic.
+	if c.NextOffset != 0 {
 		link.NextOffset = c.NextOffset
 	}
 	var newest *journal.ReceiptEntry
@@ -250,8 +250,8 @@ func updateInbox(x *journal.Tx, now time.Time, c *ledger.UpdateInbox) state.Outc
 	return state.Outcome{}
 }
 
-// forgetSecrets deletes the secret of each peer that the next directory switches from pair topics to inboxes. A
-// recovery relies on the date of the secret to tell whether a backup precedes the switch.
+// forgetSecrets deletes the secret of each peer that the next directory switches from pair topics to inboxes.
+// Release 0.6.0 reads pair topics for one more day, which it counts from the date of the secret.
 func forgetSecrets(x *journal.Tx, old, next *federation.Directory) {
 	if old == nil || x.ReplaysBefore(ledger.FormatInbox) {
 		return

@@ -69,8 +69,8 @@ func TestOneDeliverOfMany(t *testing.T) {
 	if err != nil || link.NextOffset != 77 || link.In.Applied != 3 || link.Protocol != f.Protocol {
 		t.Errorf("%+v, %v", link, err)
 	}
-	f.Must(beijing, &ledger.Deliver{Peer: shanghai}) // no node reads a pair topic any more
-	if link, err = f.View(beijing).Link(shanghai); err != nil || link.NextOffset != 0 {
+	f.Must(beijing, &ledger.Deliver{Peer: shanghai}) // without an offset the old one stays
+	if link, err = f.View(beijing).Link(shanghai); err != nil || link.NextOffset != 77 {
 		t.Errorf("%+v, %v", link, err)
 	}
 }
