@@ -218,7 +218,7 @@ func TestKafkaNeedsOfInbox(t *testing.T) {
 		}
 	}
 	r.must(create+" --inbox", "reads the inbox gongji.in.110000")
-	r.must(check+" --inbox", "1 inboxes")
+	r.must(check+" --inbox", "inboxes: 1")
 }
 
 // TestRejectedPasswordIsSentOnce: repeated logins could lock the authority's Kafka account.

@@ -235,7 +235,7 @@ func (f *federation) addOldRegion() {
 	script := fill(f.t, f.oldStep("Add a region").blocks(1)[0],
 		"gateway region ", programs.ReleaseCommands(f.t)+" region ", "# 4.", narrowKeys+" 350100/*/gateway.yaml\n# 4.")
 	f.run("", script,
-		`User:gongji-350100: 2 topics`, `(?s)(Kafka is healthy: 3 inboxes, 0 lanes.*){3}`)
+		`User:gongji-350100: reads the inbox`, `(?s)(Kafka is healthy .inboxes: 3.*){3}`)
 	f.addStaff(f.fuzhou)
 	f.awaitDirectory()
 	f.addFamily(f.fuzhou)

@@ -111,7 +111,7 @@ func (f *federation) addRegion() {
 	f.setUpRegion(f.fuzhou, trialSettings)
 	f.awaitDirectory()
 	for _, r := range f.regions {
-		f.retry(r.nodes[0].folder, "gateway kafka check", "Kafka is healthy: 3 inboxes, 0 lanes")
+		f.retry(r.nodes[0].folder, "gateway kafka check", "Kafka is healthy .inboxes: 3")
 	}
 	f.addFamily(f.fuzhou)
 }

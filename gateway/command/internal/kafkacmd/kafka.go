@@ -232,7 +232,7 @@ func (c *kafkaCheck) Run(ctx context.Context, p *cli.Program) error {
 	if len(troubles) > 0 {
 		return p.Print("Kafka works for this region, but other regions lack their inboxes / 本区的 Kafka 配置正常，但其他统筹区缺少收件箱\n")
 	}
-	return p.Print("Kafka is healthy: %d inboxes / Kafka 正常：收件箱 %[1]d 个\n", len(lanes))
+	return p.Print("Kafka is healthy (inboxes: %d) / Kafka 正常：收件箱 %[1]d 个\n", len(lanes))
 }
 
 // listInboxes returns the inboxes that the region uses. With ahead, its own need not be in the directory yet. Topics do

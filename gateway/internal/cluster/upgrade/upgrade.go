@@ -225,7 +225,7 @@ func (u *Upgrader) ListWarnings() []string {
 			"status / 核心系统返回本年度的年初余额后，升级才会完成：见 gateway status"}
 	}
 	waiting := u.nameWaiting()
-	if waiting == "" || !isOpen(u.Ledger) || u.Version() == ledger.FormatNewest {
+	if waiting == "" || !isOpen(u.Ledger) || u.Version() == ledger.FormatNewest || u.findPairTopics() != nil {
 		return nil
 	}
 	return []string{fmt.Sprintf("the effects version remains %[1]d, so new features are unavailable: start %[2]s with "+
