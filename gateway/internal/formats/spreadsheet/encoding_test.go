@@ -88,3 +88,19 @@ func TestCutCharacterInGBKHidesNoOtherError(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// TestManyCutCharactersGarbleNoName: an export in UTF-8 limits a column to a number of bytes, and so cuts a
+// character in every row. The names are read, or the error names the encoding, however long the file is.
+func TestManyCutCharactersGarbleNoName(t *testing.T) {
+	t.Parallel()
+	row := "王磊,1," + "福建省福州市鼓楼区五四路一百号"[:43] + "\n"
+	for _, header := range []string{"name,id,note\n", "姓名,证件号码,备注\n"} {
+		names, err := acceptNames(t, header+strings.Repeat(row, 1200))
+		if len(names) > 0 && names[0] != "王磊" {
+			t.Errorf("王磊 was accepted as %q", names[0])
+		}
+		if err != nil && !strings.Contains(err.Error(), "UTF-8") {
+			t.Error(err)
+		}
+	}
+}
