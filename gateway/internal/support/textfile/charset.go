@@ -58,36 +58,46 @@ var unmarkedUTF16 = regexp.MustCompile(`\x00[0-9A-Za-z]\x00[0-9A-Za-z]\x00`)
 // Limits of Check.
 const (
 	headSize  = 4096 // bytes that show UTF-16 without a mark
-	brokenMax = 1000 // bytes in a text that is taken for damaged UTF-8
+	brokenMax = 1000 // broken bytes that suffice to tell damaged UTF-8 from GBK
 )
 
 // Check returns an error for a text that would be misread in the encoding that Detect has found. GBK can happen to be
 // valid UTF-8, where it has only characters of two bytes. UTF-8 with a broken byte can be valid GBK.
 func Check(text io.Reader, found Charset) error {
 	r := bufio.NewReaderSize(text, headSize)
-	head, _ := r.Peek(headSize) // The loop gets the same error.
+	head, err := r.Peek(headSize)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
 	if len(head) > 0 && head[0] < 0xfe && unmarkedUTF16.Match(head) {
 		return ErrUnmarked
 	}
 	var short, long, broken int
+	var previous rune
 	for broken < brokenMax && (found == GB18030 || long+broken == 0) {
 		c, size, err := r.ReadRune()
+		if errors.Is(err, io.EOF) {
+			break
+		}
 		switch {
-		case errors.Is(err, io.EOF) && found == Unicode && short > 0:
-			return ErrAmbiguous
-		case errors.Is(err, io.EOF) && long > max(short, 3*broken):
-			return ErrText
-		case errors.Is(err, io.EOF):
-			return nil
 		case err != nil:
 			return err
 		case size > 2:
 			long++
 		case c == utf8.RuneError:
 			broken++
-		case c > 0xff: // not the signs of Latin-1, such as the separator in names
+		case c == '·': // the separator in names
+			c = 0
+		case c > 0xff || min(c, previous) >= utf8.RuneSelf: // not a lone sign of Latin-1
 			short++
 		}
+		previous = c
+	}
+	switch {
+	case found == Unicode && short > 0 && long+broken == 0:
+		return ErrAmbiguous
+	case found == GB18030 && long > max(short, 3*broken):
+		return ErrText
 	}
 	return nil
 }

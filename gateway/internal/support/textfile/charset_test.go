@@ -67,6 +67,7 @@ func TestDoubtfulTextsAreRejected(t *testing.T) {
 		"\xff\xff\xff": textfile.ErrText,
 		strings.Repeat("买买提·吐尔逊\n", 100) + "张\xff三\n": textfile.ErrText,
 		"\ufeff张\xff三": textfile.ErrText,
+		encodeText(t, simplifiedchinese.GBK, "name\n卢梅\n"):                                     textfile.ErrAmbiguous,
 		encodeText(t, simplifiedchinese.GBK, "name\n摹模\n"):                                     textfile.ErrAmbiguous,
 		encodeText(t, unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), "姓名\n张三,110101"): textfile.ErrUnmarked,
 		encodeText(t, unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), "region: 110000"):   textfile.ErrUnmarked,
