@@ -62,7 +62,7 @@ type Rebuilder struct {
 	// Ask brings a query to the peer's Answer, and returns the response.
 	Ask func(ctx context.Context, peer federation.Region, query []byte) ([]byte, error)
 	// Leftovers returns the holds and grants that a peer's records name since the backup, and whether all were read.
-	Leftovers func(source *ledger.Source) ([]string, bool)
+	Leftovers func(peer federation.Region) ([]string, bool)
 	Now       func() time.Time
 	NewEpoch  func() uint64
 	CoreCall  time.Duration // the time limit of one call to the core system
@@ -132,7 +132,7 @@ func (r *Rebuilder) rebuildFrom(
 		err = r.proposeFacts(ctx, report, found)
 	}
 	if slices.Contains(history.Opaque, region) {
-		report.Suspects, report.Scanned = r.Leftovers(&source)
+		report.Suspects, report.Scanned = r.Leftovers(region)
 	}
 	r.reportResult(ctx, report, &source, err)
 }

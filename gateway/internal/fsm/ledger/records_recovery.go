@@ -44,6 +44,8 @@ type History struct { //nolint:recvcheck // InForce returns it by value, and onl
 	Pending   []federation.Region
 	Unsettled []federation.Region
 	Opaque    []federation.Region // the unsettled peers that may have paid any request; see suspects.go
+	// OnlyInboxes means that the backup is from FormatResults or later. Before it, a peer may have used pair topics.
+	OnlyInboxes bool `record:"rare"`
 }
 
 // Stage is how far the recovery after the last restore has come. The numbers are stored.

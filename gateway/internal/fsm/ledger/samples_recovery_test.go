@@ -58,7 +58,7 @@ func sampleRecoveryRecords() []sample {
 		of("history", ledger.History{
 			"history", 3, ledger.StageComparing, true, sampleTime(1), &ledger.Supersede{4, "core", 5}, sampleTime(2),
 			sampleTime(3), 4, true,
-			peers, peers, peers,
+			peers, peers, peers, true,
 		}),
 		of("hold doubt", ledger.HoldDoubt{
 			ledger.DoubtSum{2, 1, 5},

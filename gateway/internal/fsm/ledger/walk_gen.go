@@ -2831,6 +2831,9 @@ func (r *History) Walk(c *record.Coder) {
 	record.Strs(c, &r.Pending)
 	record.Strs(c, &r.Unsettled)
 	record.Strs(c, &r.Opaque)
+	if r.OnlyInboxes || c.IsReading() {
+		c.Bool(&r.OnlyInboxes)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

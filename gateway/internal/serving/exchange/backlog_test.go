@@ -43,7 +43,8 @@ func TestQuietInboxLeavesLittleToReread(t *testing.T) {
 			}
 			passTime(2 * time.Second)
 			stored, err := leader.ReadOwnState(p.sh.Log, p.sh.Ledger, ledger.View.Inbox)
-			if left := int64(len(p.Bus.Records(federation.Inbox(shanghai)))) - stored.NextOffset; err != nil || left < 0 || left >= 32 {
+			left := int64(len(p.Bus.Records(federation.Inbox(shanghai)))) - stored.NextOffset
+			if err != nil || left < 0 || left >= 32 {
 				t.Errorf("%d of %d records are left", left, records)
 			}
 			p.Bus.Forget()

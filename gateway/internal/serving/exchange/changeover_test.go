@@ -2,6 +2,7 @@ package exchange_test
 
 import (
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -51,7 +52,8 @@ func TestMessagesWaitForInboxes(t *testing.T) {
 		w.ConfirmPayment(fuzhou, held)
 		passTime(10 * time.Second)
 		wantRoute(w, beijing, admin.RouteNone)
-		if n := len(w.Bus.Records(federation.Inbox(beijing))) - records; n > 0 || w.LinkRecord(fuzhou, beijing).Out.Waiting() == 0 {
+		n := len(w.Bus.Records(federation.Inbox(beijing))) - records
+		if n > 0 || w.LinkRecord(fuzhou, beijing).Out.Waiting() == 0 {
 			t.Errorf("%d records were written, and the link is %+v", n, w.LinkRecord(fuzhou, beijing))
 		}
 
@@ -69,35 +71,20 @@ func TestMessagesWaitForInboxes(t *testing.T) {
 	})
 }
 
-// TestBackupFromTheTimeOfPairTopics: a silent peer may have paid lost requests through its pair topic. The
-// inbox alone must then not count as a complete record of what it has paid.
+// TestBackupFromTheTimeOfPairTopics: after a backup of 0.6.0, a silent peer may have paid lost requests
+// through a pair topic. The inbox alone must then not count as a complete record of what it has paid.
 func TestBackupFromTheTimeOfPairTopics(t *testing.T) {
 	t.Parallel()
-	readPairTopic := func(w *restoretest.LostRegion) { w.Put(beijing, &ledger.Deliver{Peer: shanghai, NextOffset: 256}) }
-	changeOver := func(w *restoretest.LostRegion) {
-		setProtocols(w.ThreeRegions, federation.ProtocolWallet)
-		setProtocols(w.ThreeRegions, federation.ProtocolInbox)
-		w.Data.Pairs = nil
-		w.Must(w.UpdateDirectory(w.T.Context()))
-	}
-	for name, c := range map[string]struct {
-		before     func(w *restoretest.LostRegion)
-		isComplete bool
-	}{
-		"only the inbox":      {func(*restoretest.LostRegion) {}, true},
-		"a stored offset":     {readPairTopic, false},
-		"a recent changeover": {changeOver, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			config := regiontest.Config{ListsPairs: true, Format: ledger.FormatServed}
-			withInboxes(t, config, func(three *restoretest.ThreeRegions) {
+	for format, isComplete := range map[int]bool{ledger.FormatServed: false, ledger.FormatNewest: true} {
+		t.Run(strconv.Itoa(format), func(t *testing.T) {
+			withInboxes(t, regiontest.Config{Format: format}, func(three *restoretest.ThreeRegions) {
 				w := &restoretest.LostRegion{ThreeRegions: three}
-				c.before(w)
 				w.TakeBackup()
 				w.Bus.Cut(federation.Lane{From: beijing, To: shanghai})
 				w.RestoreBeijing()
+				w.Put(beijing, &ledger.Upgrade{Format: ledger.FormatNewest})
 				w.Begin()
-				if got := w.Regions[beijing].Ledger.InForce().History.Opaque; slices.Contains(got, shanghai) == c.isComplete {
+				if got := w.Regions[beijing].Ledger.InForce().History.Opaque; slices.Contains(got, shanghai) == isComplete {
 					t.Errorf("these peers may have paid any request: %v", got)
 				}
 			})

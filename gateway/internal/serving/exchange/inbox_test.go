@@ -101,12 +101,12 @@ func payWithoutDelay(w *restoretest.ThreeRegions) {
 	}
 }
 
-// wantNoBlame checks that a region has reported nothing under a peer's name.
-func wantNoBlame(w *restoretest.ThreeRegions, at, peer federation.Region) {
+// wantNoBlame checks that Beijing has reported nothing under a peer's name.
+func wantNoBlame(w *restoretest.ThreeRegions, peer federation.Region) {
 	w.T.Helper()
-	for _, line := range w.Regions[at].Audits.List() {
+	for _, line := range w.Regions[beijing].Audits.List() {
 		if strings.Contains(line, "refused") && strings.Contains(line, "peer="+string(peer)) {
-			w.T.Fatalf("%s blames %s: %s", at, peer, line)
+			w.T.Fatalf("%s blames %s: %s", beijing, peer, line)
 		}
 	}
 }
@@ -199,7 +199,7 @@ func TestForgedRecordsDelayNobody(t *testing.T) {
 				t.Errorf("%s: %d, want %d", result, got, want)
 			}
 		}
-		wantNoBlame(w, beijing, fuzhou)
+		wantNoBlame(w, fuzhou)
 		if n := sumMetric(t, bj.Registry, "gongji_lane_delays_total"); n > 0 {
 			t.Errorf("a peer was delayed %v times", n)
 		}
@@ -230,7 +230,7 @@ func TestTaggedFloodCostsOnlyItsSender(t *testing.T) {
 		if !w.HasAudit(beijing, "parcel_refused peer="+string(tianjin)) || dropped == 0 || delays == 0 {
 			t.Errorf("the flood was not audited, or %d records were dropped after %v delays", dropped, delays)
 		}
-		wantNoBlame(w, beijing, fuzhou)
+		wantNoBlame(w, fuzhou)
 		w.Must(bj.ReadState(func(v ledger.View) error {
 			stored, err := v.Inbox()
 			if stored.NextOffset < 12_000 {
@@ -263,7 +263,7 @@ func TestTagDoesNotAuthenticate(t *testing.T) {
 		if w.LinkRecord(beijing, tianjin).In.Applied+w.LinkRecord(beijing, shanghai).In.Applied != 0 {
 			t.Fatal("a forged message was applied")
 		}
-		wantNoBlame(w, beijing, shanghai)
+		wantNoBlame(w, shanghai)
 		writeAs(t, w.Federation, tianjin, nil, c) // a first contact needs no tag
 		passTime(time.Second)
 		if w.LinkRecord(beijing, tianjin).In.Applied != 1 {

@@ -62,15 +62,15 @@ func (l *leftovers) takeMessages(o *federation.Opened, self federation.Region, n
 	}
 }
 
-// listLeftovers implements recovery.Rebuilder.Leftovers. A source with an offset may have written to its pair topic,
-// which only releases until 0.6.0 read.
-func (s *Exchange) listLeftovers(source *ledger.Source) ([]string, bool) {
+// listLeftovers implements recovery.Rebuilder.Leftovers. Nothing in a backup of 0.6.0 or earlier can rule out
+// that the peer has since used a pair topic, which only those releases read.
+func (s *Exchange) listLeftovers(region federation.Region) ([]string, bool) {
 	t := s.term.Load()
 	if t == nil {
 		return nil, false
 	}
-	p := t.peer(source.Region)
-	if p == nil || source.Offset != 0 || !t.hasScannedInbox() {
+	p := t.peer(region)
+	if p == nil || !s.Ledger.InForce().History.OnlyInboxes || !t.hasScannedInbox() {
 		return nil, false
 	}
 	l := &p.leftovers
@@ -80,34 +80,4 @@ func (s *Exchange) listLeftovers(source *ledger.Source) ([]string, bool) {
 		return nil, false
 	}
 	return lists.Keys(l.ids), true
-}
-
-// changeoverMax is how long a region of 0.6.0 may use a pair topic after the directory has given both sides inboxes.
-const changeoverMax = 24 * time.Hour
-
-// findPairTopics returns the peers that a directory has connected by pair topics during or shortly before the time
-// that a restore has lost.
-func (s *Exchange) findPairTopics(in *ledger.InForce) (map[federation.Region]bool, error) {
-	found := map[federation.Region]bool{}
-	if len(in.History.Opaque) == 0 {
-		return found, nil
-	}
-	return found, s.readOwnState(func(v ledger.View) error {
-		for version := in.Directory.Version(); version > 0; version-- {
-			d, err := s.Ledger.Directory(v, version)
-			if err != nil {
-				return err
-			}
-			if d == nil { // This region has skipped that version.
-				continue
-			}
-			for _, peer := range d.Peers(s.Self) {
-				found[peer] = found[peer] || !d.ByInbox(s.Self, peer)
-			}
-			if in.History.LostFrom.Sub(d.Issued()) > changeoverMax {
-				break
-			}
-		}
-		return nil
-	})
 }

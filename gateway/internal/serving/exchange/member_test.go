@@ -235,7 +235,7 @@ func (x *attacker) forgedRecords() []attack {
 			"one of the day after tomorrow", beijing, x.laneTo(beijing),
 			x.packParcel(beijing, federation.Content{Time: time.Now().Add(time.Hour)}), refused + "clock_skew",
 		},
-		{"another's parcel for somebody else", beijing, x.laneTo(beijing), stray[len(stray)-1].Value[federation.TagSize:], ""},
+		{"a third region's stray parcel", beijing, x.laneTo(beijing), stray[len(stray)-1].Value[federation.TagSize:], ""},
 	}
 }
 
@@ -276,7 +276,7 @@ func TestHostileMember(t *testing.T) {
 				t.Errorf("%v records are %s, want %v", got, result, want)
 			}
 		}
-		wantNoBlame(w, beijing, shanghai)
+		wantNoBlame(w, shanghai)
 		fork := x.newMessage(fuzhou, federation.Numbered, captureOf("h-440100-x-1", "p-440100-x"), nil)
 		fork.Chain[0] ^= 1
 		x.publish(x.laneTo(fuzhou), x.packParcel(fuzhou, federation.Content{Messages: []federation.Message{fork}}))

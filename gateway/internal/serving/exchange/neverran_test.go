@@ -14,6 +14,7 @@ import (
 // pair entry, as office admit writes one for every member that --with does not name, and has not started yet. The inbox
 // shows that it has paid nothing.
 func TestMemberThatNeverRanHoldsBackNothing(t *testing.T) {
+	t.Parallel()
 	keepClosed := func(d *federation.DirectoryData) {
 		d.Pairs = []federation.Pair{{A: beijing, B: tianjin, From: federation.NeverOpen, Until: federation.NeverOpen}}
 	}

@@ -104,17 +104,13 @@ func (t *term) watchPeers(ctx context.Context) error {
 func (t *term) joinPeers(in *ledger.InForce, isLate bool) error {
 	// The node declares the peers up to two seconds later. Until then, the first probes would make series for all of them.
 	t.s.Metrics.Peers.SetCount(len(in.Directory.Peers(t.s.Self)))
-	hadPairTopic, err := t.s.findPairTopics(in)
-	if err != nil {
-		return err
-	}
 	peers := in.Peers()
 	for _, region := range peers {
 		if t.peer(region) != nil || !in.Directory.ByInbox(in.Self, region) {
 			continue
 		}
 		p := t.newPeer(region)
-		if hadPairTopic[region] || isLate {
+		if isLate {
 			p.leftovers.noteGap()
 		}
 		if err := t.loadContact(p, len(peers)); err != nil {

@@ -33,25 +33,11 @@ func MarkRestored(x *journal.Tx, now time.Time, c *ledger.Restored) state.Outcom
 	h := &x.History
 	if !h.InRecovery() && len(h.Unsettled) == 0 {
 		h.LostFrom, h.Untagged = now, h.ID == ""
-		forgetPairTopics(x)
+		h.OnlyInboxes = !x.ReplaysBefore(ledger.FormatResults)
 	}
 	h.Stage, h.Practice, h.Superseded = ledger.StageRestored, c.Practice, nil
 	visit.StoreHistory(x)
 	return state.Outcome{}
-}
-
-// forgetPairTopics clears the offsets in pair topics if the backup is from a format in which no node reads them. An
-// offset that remains tells the recovery that the inbox may not have all of that peer's records.
-func forgetPairTopics(x *journal.Tx) {
-	if x.ReplaysBefore(ledger.FormatResults) {
-		return
-	}
-	for _, peer := range x.Peers() {
-		if link := x.PeerLink(peer); link.NextOffset != 0 {
-			link.NextOffset = 0
-			x.Links.Put(string(peer), link)
-		}
-	}
 }
 
 // Supersede records that a newer generation of the region has replaced these nodes.
