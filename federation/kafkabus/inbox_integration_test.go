@@ -35,8 +35,8 @@ func (s *aclBroker) runScript(ctx context.Context, t *testing.T, script string) 
 	}
 }
 
-// checkInboxes creates the inboxes of both regions, one with Make and one with the printed script. Each can write to the
-// other's inbox, and can read only its own.
+// checkInboxes creates the inboxes of both regions, one with Make and one with the printed script. Each can write to
+// the other's inbox, and can read only its own.
 func (s *aclBroker) checkInboxes(ctx context.Context, t *testing.T, admin, one, two *kafkabus.Bus) {
 	t.Helper()
 	first, second := federation.Inbox(lane.From), federation.Inbox(lane.To)

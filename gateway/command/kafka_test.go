@@ -80,7 +80,8 @@ func TestKafkaNeeds(t *testing.T) {
 	for _, line := range []string{
 		"--create --if-not-exists --topic gongji.in.110000 --partitions 1 --replication-factor 3 --config",
 		"--topic gongji.directory --partitions 1 --replication-factor 3 --config cleanup.policy=compact",
-		"--add --allow-principal 'User:gongji-110000' --operation Write --topic gongji.in. --resource-pattern-type prefixed\n",
+		"--add --allow-principal 'User:gongji-110000' --operation Write --topic gongji.in. " +
+			"--resource-pattern-type prefixed\n",
 		"'User:gongji-110000' --operation Read --topic gongji.directory --topic gongji.in.110000\n",
 	} {
 		if !strings.Contains(out, line) {

@@ -144,7 +144,7 @@ func TestEveryConnectionIsFilledIn(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, leaf := range parser.Model.Leaves(false) {
-		_, isRemote := leaf.Target.Addr().Interface().(cli.RemoteCommand)
+		_, isRemote := leaf.Target.Addr().Interface().(cli.RemoteCommand) //nolint:modernize // reflect is not imported
 		if !isRemote && slices.ContainsFunc(leaf.Flags, func(f *kong.Flag) bool { return f.Name == "session" }) {
 			t.Errorf("gateway %s must embed cli.RemoteFlags", leaf.Path())
 		}

@@ -9,9 +9,9 @@ import (
 
 const onDraft = " --draft @office/draft.json --previous @office/directory.json"
 
-func (r *trial) admit(code, flags string, patterns ...string) string {
+func (r *trial) admit(code, flags string, patterns ...string) {
 	r.t.Helper()
-	return r.must(fmt.Sprintf("office admit @%s/request.json --region %[1]s %s", code, flags)+asAuthority, patterns...)
+	r.must(fmt.Sprintf("office admit @%s/request.json --region %[1]s %s", code, flags)+asAuthority, patterns...)
 }
 
 func (r *trial) publish(patterns ...string) {

@@ -37,7 +37,7 @@ var retiredKeys = []struct {
 	{"timing.unreachable_after", nil, withoutHeartbeats},
 }
 
-var withoutHeartbeats = bilingual.Text{
+var withoutHeartbeats = bilingual.Text{ //nolint:gochecknoglobals // a constant text
 	EN: "remove the key, because regions send no heartbeats. timing.query_timeout decides when a peer is unreachable",
 	ZH: "统筹区之间不再发送心跳，请删除此项。对端是否无法连通由 timing.query_timeout 决定",
 }

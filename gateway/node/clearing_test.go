@@ -68,7 +68,8 @@ func TestClearingCommands(t *testing.T) {
 	}
 	for name, want := range map[string]string{
 		"s.csv":  `(?s)total,1234.50,1234.50,0.00.*,'=1\+1,.*` + day.String() + "\t,1234.50,0.00,-1234.50",
-		"s.json": `gongji clearing 2.*110000 pays 310000 123450\\n`, "s.xlsx": "sheet6.xml", "m.csv": id + ",p-310000-a,-1234.50",
+		"s.json": `gongji clearing 2.*110000 pays 310000 123450\\n`, "s.xlsx": "sheet6.xml",
+		"m.csv": id + ",p-310000-a,-1234.50",
 	} {
 		file, line := filepath.Join(f.dir, name), "clearing export"
 		if name == "m.csv" {

@@ -144,7 +144,10 @@ func TestClearingRunbook(t *testing.T) {
 	}
 
 	owe("h-310000-b-1", day-1)
-	f.publishDirectory(func(d *federation.DirectoryData) { d.Pairs = []federation.Pair{}; regiontest.RemoveInboxes(d) }, all...)
+	f.publishDirectory(func(d *federation.DirectoryData) {
+		d.Pairs = []federation.Pair{}
+		regiontest.RemoveInboxes(d)
+	}, all...)
 	for p, peer := range map[*testNode]string{bj: "310000", sh: "110000"} {
 		p.runUntil(t, "pair removed", "clearing show")
 		p.runUntil(t, "was created|has signed but uncleared days", "clearing close-out --peer "+peer)

@@ -88,7 +88,8 @@ func (f *federation) startLoad() func() {
 			for at, home := range map[*region]*region{f.beijing: f.shanghai, f.shanghai: f.beijing} {
 				bill := f.bill(at, home.child, "0.10", "auto")
 				bills[at] = append(bills[at], bill)
-				_, _ = f.send(at, bill) // Every bill is sent again at the end, as after a lost response.
+				// Every bill is sent again at the end, as after a lost response.
+				_, _ = f.send(at, bill) //nolint:contextcheck // The last payment outlasts the load.
 			}
 		}
 	})

@@ -45,5 +45,6 @@ func (f *federation) skipRejectedNotice() {
 		return err
 	})
 	fetch := f.page("operators.md", "A platform rejects one notice").command("GET")
-	f.run("", "gateway platforms call --key 110000/hospital --url "+bj.nodes[0].api+" "+fetch+"?limit=1000", rejected.PaymentID)
+	f.run("", "gateway platforms call --key 110000/hospital --url "+bj.nodes[0].api+" "+fetch+"?limit=1000",
+		rejected.PaymentID)
 }

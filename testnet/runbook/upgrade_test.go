@@ -10,9 +10,9 @@ import (
 	"testing"
 )
 
-// TestUpgradeProcedures upgrades the regions of the newest release one node at a time, and kills a
-// leader during its first encrypted snapshot. It also follows the steps for a node that holds an upgrade back and for a
-// lost member.
+// TestUpgradeProcedures upgrades the regions of the newest release one node at a time, and
+// kills a leader during its first encrypted snapshot. It also follows the steps for a node that holds an upgrade back
+// and for a lost member.
 func TestUpgradeProcedures(t *testing.T) { //nolint:tparallel // newFederation makes the subtests parallel
 	t.Parallel()
 	t.Run("from the release", upgradeFromRelease)

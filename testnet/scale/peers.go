@@ -110,7 +110,7 @@ func (c *crowd) step(ctx context.Context, records []*kgo.Record) error {
 		if err != nil {
 			return err
 		}
-		c.publish(ctx, p, response)
+		c.publish(ctx, response)
 	}
 	now := time.Now()
 	for _, p := range c.peers {
@@ -118,13 +118,13 @@ func (c *crowd) step(ctx context.Context, records []*kgo.Record) error {
 		if err != nil {
 			return err
 		}
-		c.publish(ctx, p, due)
+		c.publish(ctx, due)
 	}
 	return nil
 }
 
 // publish writes a record, unless it is nil. The link resends what is lost.
-func (c *crowd) publish(ctx context.Context, p *peer, record []byte) {
+func (c *crowd) publish(ctx context.Context, record []byte) {
 	if record != nil {
 		c.records.Add(1)
 		c.kafka.Produce(ctx, &kgo.Record{Topic: federation.Inbox(region).Topic(), Value: record}, nil)

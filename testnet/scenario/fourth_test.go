@@ -18,7 +18,7 @@ import (
 // others can go on paying, and the eleven invariants hold. `testnet chaos --hostile` does the same to a federation of
 // processes. Records that the member forges in an inbox are never attributed to an honest region (R-35).
 func TestFourthMember(t *testing.T) {
-	f := startInProcess(t, topology.Plan{})
+	f := startInProcess(t)
 	if err := hostile.Admit(t.Context(), f.dir, f.session); err != nil {
 		t.Fatal(err)
 	}

@@ -22,9 +22,9 @@ import (
 )
 
 // startInProcess starts a federation in this process, with the embedded broker.
-func startInProcess(t *testing.T, plan topology.Plan) *testFederation {
+func startInProcess(t *testing.T) *testFederation {
 	t.Helper()
-	plan.BasePort, plan.LoadAccounts = freeport.Base(t), 3
+	plan := topology.Plan{BasePort: freeport.Base(t), LoadAccounts: 3}
 	dir := filepath.Join(t.TempDir(), "net")
 	running := runner.New(runner.Options{Dir: dir, Continue: true, Progress: io.Discard, Plan: plan})
 	ctx, stop := context.WithCancel(context.WithoutCancel(t.Context()))
@@ -110,7 +110,7 @@ func (p laneClient) listRecords(t *testing.T, from, to string) [][]byte {
 // TestPlainClientInTheInbox: a client that can write to an inbox, but has no key, repeats, reorders, changes, reflects
 // and invents parcels. Each is counted, no region is blamed, nothing else changes, and the next payment succeeds.
 func TestPlainClientInTheInbox(t *testing.T) {
-	f := startInProcess(t, topology.Plan{})
+	f := startInProcess(t)
 	pair := f.pairs[0]
 	f.makeGrant(t, pair)
 	f.mustCapture(t, pair, "80.00")

@@ -11,7 +11,6 @@ import (
 
 	"gongji/federation"
 	"gongji/testnet/hostile"
-	"gongji/testnet/topology"
 )
 
 // floodSize is the number of records in a flood. It exceeds every queue of an inbox.
@@ -26,7 +25,7 @@ func inboxCounter(result string) string {
 // records and with correctly tagged ones. The honest region's payments succeed behind each flood, and nothing is
 // counted or audited under its name.
 func TestMemberAbusesInbox(t *testing.T) {
-	f := startInProcess(t, topology.Plan{})
+	f := startInProcess(t)
 	pair := f.pairs[0]
 	x := f.openInsider(t, pair.Visit)
 	pair.Visit = pair.Beneficiary.Region // the payment does not need the dishonest region

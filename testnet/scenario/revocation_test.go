@@ -22,7 +22,7 @@ const versionsMax = 11
 // messages of a revoked region. TestRevocationOfProcesses measures with processes and a real broker how long that
 // takes.
 func TestRevocationReachesEverybody(t *testing.T) {
-	f := startInProcess(t, topology.Plan{})
+	f := startInProcess(t)
 	o := newOffice(t, f.dir, f.session.Kafka...)
 	states := []federation.MemberState{federation.MemberPaused, federation.MemberOpen}
 	var took []time.Duration

@@ -48,8 +48,8 @@ type retentionDelete struct{ cli.RemoteAct }
 
 // Run proposes the order.
 func (r *retentionDelete) Run(ctx context.Context, p *cli.Program) error {
-	return r.PostAct(ctx, p, admin.RetentionPath+"/delete", nil,
-		p.Out.Text("已下达删除指令，进度见 / the deletion is ordered. For its progress, run: gateway retention status ")+r.Remote.NodeFlag())
+	ordered := p.Out.Text("已下达删除指令，进度见 / the deletion is ordered. For its progress, run: gateway retention status ")
+	return r.PostAct(ctx, p, admin.RetentionPath+"/delete", nil, ordered+r.Remote.NodeFlag())
 }
 
 type retentionStatus struct{ cli.RemoteList }

@@ -372,7 +372,8 @@ func (c *dirPublish) publishTo(
 // findPrevious returns the newest directory that is known: from the file that --previous names, the topic, or the file
 // to be written.
 func (c *dirPublish) findPrevious(
-	ctx context.Context, s trusted.SignatureChecker, roots federation.Roots, board federation.Board, d *federation.Directory,
+	ctx context.Context, s trusted.SignatureChecker, roots federation.Roots, board federation.Board,
+	d *federation.Directory,
 ) (*federation.Directory, error) {
 	var newest *federation.Directory
 	take := func(o *federation.Directory) {

@@ -121,8 +121,8 @@ func (d *actDecision) Run(ctx context.Context, p *cli.Program, command *kong.Con
 			return err
 		}
 	}
-	a, err = cli.FetchAnswer[admin.Act](ctx, p, d.Remote.WithReason(d.Reason), http.MethodPost, path+"/"+command.Selected().Name,
-		admin.Decision{Digest: d.Digest})
+	a, err = cli.FetchAnswer[admin.Act](ctx, p, d.Remote.WithReason(d.Reason), http.MethodPost,
+		path+"/"+command.Selected().Name, admin.Decision{Digest: d.Digest})
 	if err != nil {
 		return err
 	}

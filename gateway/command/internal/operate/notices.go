@@ -62,7 +62,8 @@ type noticeRetry struct {
 // Run has the leader call the addresses.
 func (r *noticeRetry) Run(ctx context.Context, p *cli.Program) error {
 	body := admin.NoticeRetry{Platform: r.Platform, URL: r.URL, From: r.From}
-	if _, err := r.Remote.WithReason(r.Reason).DoJSON(ctx, p, http.MethodPost, "/admin/v1/notices/retry", body); err != nil {
+	remote := r.Remote.WithReason(r.Reason)
+	if _, err := remote.DoJSON(ctx, p, http.MethodPost, "/admin/v1/notices/retry", body); err != nil {
 		return err
 	}
 	return p.Print("retrying delivery to %q. See the result with gateway notices list.\n", r.Platform)

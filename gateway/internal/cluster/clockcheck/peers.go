@@ -19,7 +19,7 @@ import (
 const (
 	peersMax    = 16                     // that are asked
 	triesMax    = 4                      // signatures that are verified for one peer in one fetch
-	samplesSpan = 900 * time.Millisecond // between two samples that show a running clock; just below a peer's pace of greetings
+	samplesSpan = 900 * time.Millisecond // between two samples that show a running clock; just below the pace of greetings
 )
 
 // peerClock is the last sample of a peer's time.

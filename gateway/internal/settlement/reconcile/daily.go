@@ -170,7 +170,8 @@ func (r *Reconciler) planClosings(large *semaphore.Weighted) []*closing {
 	for _, peer := range r.ListPeers() {
 		c := &closing{pair: pair{Reconciler: r, peer: peer}, last: last, large: large}
 		c.optional = !open[peer] && r.Ledger.InForce().IsClosed(peer)
-		if l := links[string(peer)]; l != nil && l.Recovery != nil && !l.Recovery.DaysListed && r.Ledger.InForce().ByInbox(peer) {
+		l := links[string(peer)]
+		if l != nil && l.Recovery != nil && !l.Recovery.DaysListed && r.Ledger.InForce().ByInbox(peer) {
 			c.epoch = l.Out.Epoch
 		}
 		if !history.InRecovery() && !history.IsUnsettled(peer) && (open[peer] || c.epoch != 0 || peer == r.Self) {

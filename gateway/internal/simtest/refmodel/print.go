@@ -4,6 +4,8 @@ package refmodel
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"sort"
 	"strings"
 	"text/tabwriter"
@@ -32,18 +34,9 @@ func formatTable(rows []string) string {
 	return b.String()
 }
 
-func keysInOrder[V any](m map[string]V) []string {
-	keys := make([]string, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	sort.Strings(keys)
-	return keys
-}
-
 func amounts(m map[string]int, show func(int) string) string {
 	var parts []string
-	for _, k := range keysInOrder(m) {
+	for _, k := range slices.Sorted(maps.Keys(m)) {
 		parts = append(parts, k+" "+show(m[k]))
 	}
 	if parts == nil {
@@ -68,7 +61,7 @@ func joinOrDash(words ...string) string {
 
 func formatScopes(r *Region) []string {
 	var out []string
-	for _, s := range keysInOrder(r.ScopePurposes) {
+	for _, s := range slices.Sorted(maps.Keys(r.ScopePurposes)) {
 		out = append(out, s+": "+joinOrDash(r.ScopePurposes[s]...))
 	}
 	return out
@@ -99,7 +92,7 @@ func formatModes(r *Region) []string {
 	if r.TopUpMax+r.TopUpsPerDay > 0 {
 		out = append(out, fmt.Sprintf("top_ups %s, %d a day", FormatYuan(r.TopUpMax), r.TopUpsPerDay))
 	}
-	for _, s := range keysInOrder(r.ScopeFundings) {
+	for _, s := range slices.Sorted(maps.Keys(r.ScopeFundings)) {
 		out = append(out, s+": "+joinOrDash(r.ScopeFundings[s]...))
 	}
 	return out
@@ -108,9 +101,9 @@ func formatModes(r *Region) []string {
 // String prints all tables.
 func (w *World) String() string {
 	var b strings.Builder
-	b.WriteString("It is " + w.Now + " in Beijing. Closed: " + joinOrDash(keysInOrder(w.Closed)...) + "\nregions\n")
+	b.WriteString("It is " + w.Now + " in Beijing. Closed: " + joinOrDash(slices.Sorted(maps.Keys(w.Closed))...) + "\nregions\n")
 	rows := []string{"code\tshare\traised\tfloor\tvisit limits\tpurposes\tby scope\tpairs\trelations\tmodes"}
-	for _, code := range keysInOrder(w.Regions) {
+	for _, code := range slices.Sorted(maps.Keys(w.Regions)) {
 		r := w.Regions[code]
 		rows = append(rows, strings.Join([]string{
 			code, formatShare(r.Share), amounts(r.PurposeShare, formatShare), FormatYuan(r.Floor),
@@ -121,7 +114,7 @@ func (w *World) String() string {
 	}
 	b.WriteString(formatTable(rows) + "persons\n")
 	rows = []string{"who\thome\tscheme\tstatus\tbalance\theld\topenings\tcredited since"}
-	for _, name := range keysInOrder(w.Persons) {
+	for _, name := range slices.Sorted(maps.Keys(w.Persons)) {
 		p := w.Persons[name]
 		rows = append(rows, fmt.Sprintf("%s\t%s\t%d\t%d\t%s\t%s\t%s\t%s", name, p.Region, p.Scheme, p.Status,
 			FormatYuan(w.Balance(name)), FormatYuan(w.AmountOnHold(name)), amounts(p.Opening, FormatYuan),
@@ -147,7 +140,7 @@ func (w *World) String() string {
 		}, "\t"))
 	}
 	b.WriteString(formatTable(rows))
-	for _, who := range keysInOrder(w.Order) {
+	for _, who := range slices.Sorted(maps.Keys(w.Order)) {
 		b.WriteString("order of " + who + ": " + joinOrDash(w.Order[who]...) + "\n")
 	}
 	return b.String()

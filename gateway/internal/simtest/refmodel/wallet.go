@@ -94,7 +94,7 @@ func (w *World) WalletLimit(g *Grant) int {
 // drawFromWallet takes a hold's amount out of a wallet, the newest money first.
 func drawFromWallet(g *Grant, h *Hold) {
 	h.DrawnByYear = map[string]int{}
-	years := keysInOrder(g.LeftByYear)
+	years := slices.Sorted(maps.Keys(g.LeftByYear))
 	slices.Reverse(years)
 	moveMoney(g.LeftByYear, h.DrawnByYear, years, h.Amount)
 }
@@ -103,7 +103,7 @@ func drawFromWallet(g *Grant, h *Hold) {
 // instead if the grant is over.
 func (w *World) refillWallet(h *Hold, freed int) {
 	if g := w.findGrant(h.Grant); g.Wallet && !w.IsOver(g) {
-		moveMoney(h.DrawnByYear, g.LeftByYear, keysInOrder(h.DrawnByYear), freed)
+		moveMoney(h.DrawnByYear, g.LeftByYear, slices.Sorted(maps.Keys(h.DrawnByYear)), freed)
 	}
 }
 
@@ -112,7 +112,7 @@ func (h *Hold) usedByYear() map[string]int {
 	if h.DrawnByYear == nil {
 		return map[string]int{h.Year: h.amountInUse()}
 	}
-	used, years := map[string]int{}, keysInOrder(h.DrawnByYear)
+	used, years := map[string]int{}, slices.Sorted(maps.Keys(h.DrawnByYear))
 	slices.Reverse(years)
 	moveMoney(maps.Clone(h.DrawnByYear), used, years, h.amountInUse())
 	return used
