@@ -21,7 +21,7 @@ func (n *Node) declarePeers(dir *federation.Directory) {
 	}
 	n.busWatch.declared = dir
 	peers := dir.Peers(n.self)
-	n.exchange.Metrics.DeclarePeers(peers)
+	n.exchange.Metrics.DeclarePeers(n.self, peers)
 	n.api.DeclareHomes(n.self, peers)
 }
 

@@ -84,7 +84,6 @@ func (t *term) runInbox(ctx context.Context) error {
 	in.secrets.refresh(t.s)
 	in.untagged, in.verifier = newQueue[inboxItem](recordsMax, recordBytesMax), t.newWorker(t.verifyUntagged)
 	in.budget.divisor = untaggedDivisor
-	t.s.Metrics.rewinds.WithLabelValues(string(t.s.Self))
 	if scans {
 		in.scan.begin(t.s.Random)
 		t.spawn(t.markInboxEnd)

@@ -173,7 +173,7 @@ func (t *term) dispatch(ctx context.Context, p *peer, a *arrival) {
 	}
 	t.serveQueries(ctx, p, queries)
 	if !t.s.isPending(p.region) {
-		parcel.Messages = t.prepareInbound(ctx, p, numbered)
+		parcel.Messages = t.prepareInbound(ctx, p, o.Header.Epoch, numbered)
 	}
 	if len(parcel.Messages) > 0 {
 		for _, leaf := range o.Leaves {
@@ -242,7 +242,9 @@ func (t *term) mayAsk(now time.Time, peer federation.Region, b *wirepb.Body) boo
 // prepareInbound prepares numbered messages for the log: it replaces clear persons by tokens and sealed identities,
 // and checks the tickets of hold requests. It stops at a message whose ticket cannot be judged, and returns nothing if
 // the keys at rest are unavailable. The peer resends the rest.
-func (t *term) prepareInbound(ctx context.Context, p *peer, messages []*federation.Message) []ledger.InMessage {
+func (t *term) prepareInbound(
+	ctx context.Context, p *peer, epoch uint64, messages []*federation.Message,
+) []ledger.InMessage {
 	prepared, people := make([]ledger.InMessage, len(messages)), make([]person.Person, len(messages))
 	var named []int
 	for i, m := range messages {
@@ -272,7 +274,8 @@ func (t *term) prepareInbound(ctx context.Context, p *peer, messages []*federati
 	for i, m := range messages {
 		body, err := wire.Decode(m.Body)
 		if h := body.GetHoldRequest(); err == nil && h != nil {
-			verdict, sure := t.checkTicket(p, h, evidence.Beneficiary{Who: people[i], Salt: m.PersonsSalt})
+			who := evidence.Beneficiary{Who: people[i], Salt: m.PersonsSalt}
+			verdict, sure := t.checkTicket(p, h, who, func() bool { return t.hasApplied(p, epoch, m.Number) })
 			if !sure {
 				return prepared[:i]
 			}
@@ -282,9 +285,17 @@ func (t *term) prepareInbound(ctx context.Context, p *peer, messages []*federati
 	return prepared
 }
 
+// hasApplied reports whether the log is known to have a message already.
+func (t *term) hasApplied(p *peer, epoch, number uint64) bool {
+	link, err := t.s.readLink(p.region)
+	return err == nil && epoch == link.In.Epoch && number <= link.In.Applied
+}
+
 // checkTicket returns why the ticket of a hold request is refused, empty for a good one. It reports false if that is
 // not known, because the engines disagree or the key module is unavailable.
-func (t *term) checkTicket(p *peer, h *wirepb.HoldRequest, who evidence.Beneficiary) (code.Code, bool) {
+func (t *term) checkTicket(
+	p *peer, h *wirepb.HoldRequest, who evidence.Beneficiary, isRepeat func() bool,
+) (code.Code, bool) {
 	err := t.s.Tickets.Check(t.s.Ledger.InForce().Directory, p.region, h, who, t.s.Now())
 	switch {
 	case err == nil:
@@ -293,6 +304,9 @@ func (t *term) checkTicket(p *peer, h *wirepb.HoldRequest, who evidence.Benefici
 		return "", false
 	case errors.Is(err, evidence.ErrTicketExpired) && t.s.HadKeyOutage(resentWithin):
 		return code.NotFound, true // This node has caused the delay, and the visit region has stopped waiting.
+	case errors.Is(err, evidence.ErrTicketExpired) && isRepeat():
+		p.budget.spend(t.s.Now(), costSignature)
+		return code.NotFound, true // A new leader reads the inbox's last records again, and the log ignores them.
 	}
 	if r, ok := errors.AsType[*federation.RefusedError](err); ok && r.Why == federation.RefusedDisagreement {
 		t.refuseMessage(p, refusedDisagree, h.GetHoldId())

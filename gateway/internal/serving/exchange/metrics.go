@@ -82,8 +82,8 @@ func newPeerMetrics(set *telemetry.MetricSet) *Metrics {
 		resends: set.PeerEvents(peers, federation.MembersMax, "gongji_messages_resent_total",
 			"Messages that were resent because they were not acknowledged.", "peer"),
 		rewinds: events("gongji_lanes_rewound_total",
-			"Times that Kafka lost data, so that a topic ended before the offset that had already been read. For the inbox, "+
-				"the peer is this region.", "peer"),
+			"Times that Kafka lost data, so that the inbox ended before the offset that had already been read. The peer "+
+				"is this region.", "peer"),
 		repeats: events("gongji_messages_repeated_total",
 			"Duplicate messages that were acknowledged but not applied again.", "peer"),
 		tickets: events("gongji_tickets_refused_total", "Hold requests without a valid ticket.", "peer"),
@@ -170,14 +170,15 @@ var (
 )
 
 // DeclarePeers takes the region's peers. If they are few, it creates their series before the first event.
-func (m *Metrics) DeclarePeers(peers []federation.Region) {
+func (m *Metrics) DeclarePeers(self federation.Region, peers []federation.Region) {
 	if !m.Peers.SetCount(len(peers)) {
 		return
 	}
+	telemetry.DeclarePeer(m.rewinds, string(self), []string{})
 	for _, region := range peers {
 		p := string(region)
 		for _, c := range []*telemetry.PeerCounter{
-			m.delays, m.delaySeconds, m.resends, m.rewinds, m.repeats, m.tickets, m.queries,
+			m.delays, m.delaySeconds, m.resends, m.repeats, m.tickets, m.queries,
 		} {
 			telemetry.DeclarePeer(c, p, []string{})
 		}

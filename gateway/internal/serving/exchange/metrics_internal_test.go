@@ -74,9 +74,9 @@ func TestSeriesOfManyPeers(t *testing.T) {
 			}
 			m.setPeers(links)
 		}
-		m.DeclarePeers(peers[:telemetry.FewPeersMax])
+		m.DeclarePeers("110000", peers[:telemetry.FewPeersMax])
 		want("few peers", 4000, map[string]float64{"tickets_refused_total 400031": 0, "link_stopped 400031": 0})
-		m.DeclarePeers(peers)
+		m.DeclarePeers("110000", peers)
 		useAll("publish", "deliver")
 		want("probed", 30, map[string]float64{"parcels_total other": 798})
 		useAll("query", "ack", "publish", "deliver")

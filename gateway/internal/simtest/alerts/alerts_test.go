@@ -154,15 +154,16 @@ func TestMachinesFail(t *testing.T) {
 		time.Sleep(time.Minute) // Raft has come to try a lost follower seldom
 		w.expectAfter(1)
 
+		w.pay(makeBill(client.ConfirmAuto)) // Shanghai is idle from now on, so its alert may take 13 minutes.
 		w.machines[1].stop()
 		w.expectAfter(3, "bj NodeDown down")
 		w.machines[2].stop()
 		w.paying = true
 		dead := []string{"bj NodeDown down", "bj NoLeader no_leader", "bj PaymentsFail faults", "sh PeerUnreachable silent"}
-		w.expectAfter(2, dead...)
+		w.expectAfter(2, dead[:3]...)
 		w.paying = false
 		w.bj.stop()
-		w.expectAfter(5, dead[0], dead[1], dead[3])
+		w.expectAfter(11, dead[0], dead[1], dead[3])
 		w.start()
 		w.expectAfter(1)
 	})
@@ -206,15 +207,16 @@ func TestKafkaFails(t *testing.T) {
 	play(t, 1, func(w *world) {
 		w.start()
 		bus := w.fed.Bus
-		bus.Cut(toShanghai)
-		bus.Cut(toBeijing)
+		bus.Cut(federation.Inbox(shanghai))
+		bus.Cut(federation.Inbox(beijing))
 		w.paying = true
 		w.expectAfter(3, "bj KafkaTrouble away", "sh KafkaTrouble away", "bj PaymentsFail faults")
 		w.paying = false
+		nonsense := w.makeNonsense()
 		bus.Forget()
-		bus.Mend(toShanghai)
-		bus.Mend(toBeijing)
-		bus.Inject(toBeijing, []byte("no parcel"))
+		bus.Mend(federation.Inbox(shanghai))
+		bus.Mend(federation.Inbox(beijing))
+		bus.Inject(toBeijing, nonsense)
 		check(bus.Post(w.t.Context(), "2", []byte("no directory")))
 		w.expectAfter(6, "bj KafkaTrouble data_lost", "sh KafkaTrouble data_lost", "bj InputRefused traffic",
 			"bj InputRefused directory", "sh InputRefused directory")
@@ -243,17 +245,13 @@ func TestFirstEventAmongManyPeers(t *testing.T) {
 		}
 		w.manyPeers = true
 		w.changeDirectory(func(d *federation.DirectoryData) {
-			others.ListsPairs = true
-			for _, m := range must(regiontest.New(others)).Data.Members {
-				d.Members = append(d.Members, m)
-				d.Pairs = append(d.Pairs, federation.Pair{A: beijing, B: m.Code, From: "2026-01-01"})
-			}
+			d.Members = append(d.Members, must(regiontest.New(others)).Data.Members...)
 		})
 		w.start()
-		w.expectAfter(2, "bj PeerUnreachable silent")
-		w.expectQuery(`gongji_parcels_refused_total{region="110000"}`)
-		w.fed.Bus.Inject(toBeijing, []byte("no parcel"))
-		w.expectAfter(2, "bj PeerUnreachable silent", "bj InputRefused traffic")
+		w.expectAfter(2, "bj PeerUnreachable silent", "sh PeerUnreachable silent")
+		w.expectQuery(`gongji_messages_refused_total{region="110000"}`)
+		w.fed.Bus.Inject(toBeijing, w.makeNonsense())
+		w.expectAfter(2, "bj PeerUnreachable silent", "sh PeerUnreachable silent", "bj InputRefused traffic")
 	})
 }
 

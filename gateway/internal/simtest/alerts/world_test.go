@@ -21,6 +21,8 @@ import (
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
 	"gongji/consensus/raftlog"
+	"gongji/crypto"
+	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/config"
@@ -99,7 +101,7 @@ func newWorld(t *testing.T, nodes int) *world {
 	return w
 }
 
-// addRegion returns the region's first machine. Heartbeats are rare, since they are most of what an hour costs.
+// addRegion returns the region's first machine. Raft's heartbeats are rare, since they are most of what an hour costs.
 func (w *world) addRegion(code federation.Region, nodes int) *machine {
 	c, root, insured := config.Default(), w.fed.Roots.Keys[0], makePerson(code)
 	c.Region, c.Unsigned, c.Operators.None, c.Notices.AllowLocal = string(code), true, true, true
@@ -215,6 +217,27 @@ func makeBill(confirm string) client.PaymentRequest {
 
 func (w *world) pay(bill client.PaymentRequest) client.Payment {
 	return must(w.bj.newClient().CreatePayment(w.t.Context(), bill))
+}
+
+// nodeSealer encrypts in a form that a real node can open.
+type nodeSealer struct{ *regiontest.Sealer }
+
+func (nodeSealer) Seal(public, content, additional []byte) ([]byte, []byte, error) {
+	suite, key := emm.New(), make([]byte, crypto.KeySize)
+	wrapped, err := must(suite.Wrapper(public)).Wrap(key)
+	return wrapped, must(suite.AEAD(key)).Seal(nil, make([]byte, crypto.NonceSize), content, additional), err
+}
+
+// makeNonsense returns an authentic record of Shanghai with a query that Beijing must reject.
+func (w *world) makeNonsense() []byte {
+	sent := w.fed.Bus.Records(toBeijing)
+	parcel := must(federation.Pack(w.fed.Directory, nodeSealer{w.fed.Regions[shanghai].Sealer}, shanghai,
+		federation.Content{
+			Time: time.Now(), ParcelID: [federation.IDSize]byte{1}, Protocol: federation.ProtocolInbox,
+			To: beijing, Epoch: must(federation.ReadInboxRecord(sent[len(sent)-1].Value)).Header.Epoch,
+			Messages: []federation.Message{{Class: federation.Query, Body: []byte("no query")}},
+		}))
+	return append(make([]byte, federation.TagSize), parcel...)
 }
 
 // passMinute brings the load, leaves the note that the backup's job leaves, and scrapes at the minute's end.
