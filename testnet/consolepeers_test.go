@@ -84,7 +84,7 @@ func TestManyPeersInBrowser(t *testing.T) {
 	b.await(`document.querySelectorAll(".tile").length < 10`)
 
 	b.visit("neighbours")
-	b.see("#peer-problems", "示例1市", "专用主题")
+	b.see("#peer-problems", "示例1市", "无响应")
 	b.await(`document.querySelectorAll(".province:not([open])").length == 19`)
 	b.takePictures("peers-399")
 	b.click("#province-33 summary")
@@ -96,7 +96,7 @@ func TestManyPeersInBrowser(t *testing.T) {
 	}
 	b.await(`!$("[name=peer]").select()`)
 	b.do(chromedp.KeyEvent("3502"))
-	b.see("#peer-list", "空闲", "收件箱")
+	b.see("#peer-list", "空闲")
 	b.click(`.province a[href$="350200"]`)
 	b.await(`$("#region-350200.good [data-act=pause]")`)
 

@@ -101,7 +101,8 @@ func formatModes(r *Region) []string {
 // String prints all tables.
 func (w *World) String() string {
 	var b strings.Builder
-	b.WriteString("It is " + w.Now + " in Beijing. Closed: " + joinOrDash(slices.Sorted(maps.Keys(w.Closed))...) + "\nregions\n")
+	closed := joinOrDash(slices.Sorted(maps.Keys(w.Closed))...)
+	b.WriteString("It is " + w.Now + " in Beijing. Closed: " + closed + "\nregions\n")
 	rows := []string{"code\tshare\traised\tfloor\tvisit limits\tpurposes\tby scope\tpairs\trelations\tmodes"}
 	for _, code := range slices.Sorted(maps.Keys(w.Regions)) {
 		r := w.Regions[code]
