@@ -21,5 +21,6 @@ func TestDrillsWithMoreSeeds(t *testing.T) {
 	plans = append(plans, drawPlan(286935626)) // The center gets its first day of a month after the cut-off.
 	plans = append(plans, drawPlan(585701237)) // A successor needs an absent region's lines after a change of the center.
 	plans = append(plans, drawPlan(585701201)) // A wallet spends refunds that a repair later turns into suspense items.
+	plans = append(plans, drawPlan(430931201)) // A recovered payment has overdrawn an older wallet, and is refunded.
 	runPlans(t, plans)
 }

@@ -71,3 +71,37 @@ func TestOverdraftIsDeductedOnce(t *testing.T) {
 		})
 	}
 }
+
+// TestLostTopUpCountsInItsYear: last year's wallet of 200.00 gets a top-up of 120.00 and pays
+// 300.00, and a restore loses both. The repeated top-up uses 120.00 of this year's quota, also after a refund.
+func TestLostTopUpCountsInItsYear(t *testing.T) {
+	withLostAccounts(t, func(w *restoretest.LostRegion, _ string) {
+		id, now := makeWallet(w, "200.00"), time.Now()
+		newYear := time.Date(now.Year()+1, time.January, 2, 0, 0, 0, 0, time.UTC)
+		w.Skipped.Add(int64(newYear.Sub(now)))
+		passTime(time.Minute)
+		topUp := func() {
+			_, _, err := w.Regions[beijing].Service.CreateTopUp(w.T.Context(), regiontest.RequestKey("more"), id, 120_00)
+			w.Must(err)
+		}
+		wantUsed := func(when string) {
+			w.Must(w.Regions[beijing].ReadState(func(v ledger.View) error {
+				g, err := v.Grant(id)
+				w.Must(err)
+				used, err := v.UsedYear(string(g.Payer), newYear.Year())
+				if used != 120_00 {
+					w.T.Errorf("%s, %s of the quota are used", when, used)
+				}
+				return err
+			}))
+		}
+		w.TakeBackup()
+		topUp()
+		paid := w.Pay(shanghai, w.Niece, "lost", "300.00")
+		w.RecoverFully()
+		topUp()
+		wantUsed("after the top-up")
+		w.WantRefunded(shanghai, paid, "back", 300_00)
+		wantUsed("after the refund")
+	}, restoretest.InBook, restoretest.InCoreWithNotes)
+}

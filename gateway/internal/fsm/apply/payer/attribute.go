@@ -260,7 +260,11 @@ func placeInBook(x *journal.Tx, h *ledger.HoldRecord) money.Amount {
 		if x.ReplaysBefore(ledger.FormatRoutine) || !g.Status.Final() {
 			g.Reserve.Overdrawn += amount - g.Reserve.Left
 		}
+		excess := ledger.YearAmount{Year: h.Year, Amount: amount - g.Reserve.Left}
 		resizeReserve(x, x.Now, g, amount)
+		if !x.ReplaysBefore(ledger.FormatResults) && h.Year > g.Reserve.Year { // as in addExcessYear
+			assignYears(x, g, []ledger.YearAmount{excess})
+		}
 	}
 	fresh := &ledger.HoldRecord{
 		Hold:    hold.Hold{ID: h.ID, GrantID: h.GrantID, State: hold.Requested, Checked: true, Amount: amount},

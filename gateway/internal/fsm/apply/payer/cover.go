@@ -34,10 +34,12 @@ func drawFromCover(x *journal.Tx, h *ledger.HoldRecord, amount money.Amount) {
 	if amount < 0 {
 		returnToReserve(x, g, h, -amount)
 	} else {
+		excess := amount.Less(g.Reserve.Left)
 		if !x.ReplaysBefore(ledger.FormatWallet) {
-			g.Reserve.Overdrawn += amount.Less(g.Reserve.Left)
+			g.Reserve.Overdrawn += excess
 		}
-		drawReserve(x, g, h, min(amount, g.Reserve.Left))
+		drawReserve(x, g, h, amount-excess)
+		addExcessYear(x, g, h, amount-excess, excess)
 	}
 	x.Grants.Put(g.ID, g)
 }

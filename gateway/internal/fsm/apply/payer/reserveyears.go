@@ -78,6 +78,22 @@ func addQuotaYears(x *journal.Tx, h *ledger.HoldRecord, drawn []ledger.YearAmoun
 	countInQuota(x, h, 0, h.Counted)
 }
 
+// addExcessYear records that what a recovered hold has spent beyond its wallet is money of the hold's own year. A
+// refund would otherwise return it to the wallet's first year, and so free this year's quota.
+func addExcessYear(x *journal.Tx, g *ledger.GrantRecord, h *ledger.HoldRecord, drawn, excess money.Amount) {
+	if x.ReplaysBefore(ledger.FormatResults) || excess == 0 || h.Year <= g.Reserve.Year {
+		return
+	}
+	part := ledger.YearAmount{Year: h.Year, Amount: excess}
+	parts := fitYears(h.DrawnYears, max(drawn, ledger.SumYears(h.DrawnYears)), g.Reserve.Year)
+	h.DrawnYears = slices.Insert(parts, 0, part)
+	if len(h.QuotaYears) > 0 {
+		countInQuota(x, h, h.Counted, 0)
+		h.QuotaYears = slices.Insert(h.QuotaYears, 0, part)
+		countInQuota(x, h, 0, h.Counted)
+	}
+}
+
 // countInQuota updates the payer's quotas when the amount that a hold uses changes.
 func countInQuota(x *journal.Tx, h *ledger.HoldRecord, before, after money.Amount) {
 	for _, p := range h.QuotaYears {
