@@ -63,9 +63,10 @@ type months struct {
 	paid          []client.Payment
 	requests      int
 
-	liar      federation.Region
-	hoarded   []*ledger.Round
-	postponed map[federation.Region]string // by peer: the capture that it never wants to pay
+	liar        federation.Region
+	hoardsLines bool // it also organizes line rounds
+	hoarded     []*ledger.Round
+	postponed   map[federation.Region]string // by peer: the capture that it never wants to pay
 }
 
 // playMonths checks the money from outside after every working day of five months.
@@ -121,6 +122,7 @@ func configureRounds(t *testing.T, seed uint64) regiontest.Config {
 
 // start completes a configuration, and starts the regions and their core systems.
 func (m *months) start(seed uint64, config regiontest.Config) {
+	m.hoardsLines = seed%2 == 1
 	t := m.t
 	config.Codes, config.Clock, config.Timing = m.codes, m.now, exchange.DefaultTiming()
 	config.Cores = map[federation.Region]adapters.Core{}

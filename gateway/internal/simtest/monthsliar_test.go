@@ -13,6 +13,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/settlement/rounds"
 	"gongji/gateway/internal/support/record"
 )
 
@@ -27,7 +28,7 @@ func (m *months) playLiar() {
 		for _, party := range r.ListParties() {
 			if m.rng.IntN(4) > 0 {
 				m.note("replayed round", r.ID, "%s to %s: %q %q", r.ID, party,
-					m.askAsLiar(party, &ledger.ClearingAsk{Sign: r}), m.askAsLiar(party, &ledger.ClearingAsk{Keep: r}))
+					m.askAsLiar(party, &ledger.ClearingAsk{Sign: r}).Refusal, m.askAsLiar(party, &ledger.ClearingAsk{Keep: r}).Refusal)
 			}
 		}
 	}
@@ -102,14 +103,14 @@ func (m *months) forgeMovement(kind string, peer federation.Region, old, forged 
 	}
 }
 
-// askAsLiar sends a query about clearing, and returns why it was refused.
-func (m *months) askAsLiar(to federation.Region, ask *ledger.ClearingAsk) string {
+// askAsLiar sends a query about clearing.
+func (m *months) askAsLiar(to federation.Region, ask *ledger.ClearingAsk) *ledger.ClearingTell {
 	var tell ledger.ClearingTell
 	data, err := m.Regions[m.liar].Exchange.Clearer().Ask(m.t.Context(), to, record.Encode(ask))
 	if err != nil || record.Decode(data, &tell) != nil {
-		return "no response"
+		tell.Refusal = "no response"
 	}
-	return tell.Refusal
+	return &tell
 }
 
 // hoardRounds collects all signatures for the same days up to three times, and tells the parties each time that the
@@ -117,6 +118,9 @@ func (m *months) askAsLiar(to federation.Region, ask *ledger.ClearingAsk) string
 // that party alone, which has to finish it.
 func (m *months) hoardRounds() {
 	for left := m.rng.IntN(3); left >= 0; left-- {
+		if m.hoardsLines {
+			m.hoardLineRound()
+		}
 		c := m.Regions[m.liar].Exchange.Clearer()
 		h := &hoarder{Sealer: c.Sealer, m: m, signatures: map[federation.Region]ledger.DaySignature{}}
 		if left == 0 && m.rng.IntN(2) == 0 {
@@ -130,6 +134,40 @@ func (m *months) hoardRounds() {
 		}
 		time.Sleep(time.Second)
 	}
+}
+
+// hoardLineRound does the same with a line round, which the member organizes as an earlier release would.
+func (m *months) hoardLineRound() {
+	c := m.Regions[m.liar].Exchange.Clearer()
+	others := slices.DeleteFunc(slices.Clone(m.codes), func(c federation.Region) bool { return c == m.liar })
+	r := &ledger.Round{Month: c.FindLastMonth(), Organizer: m.liar, At: m.now().Truncate(time.Second)}
+	for _, peer := range others {
+		r.Lines = append(r.Lines, m.askAsLiar(peer, &ledger.ClearingAsk{Offer: r.Month, Page: 1}).Lines...)
+	}
+	slices.SortFunc(r.Lines, ledger.CompareLines)
+	r.Lines = slices.Compact(r.Lines)
+	r.Transfers, r.Fewest = rounds.PlanTransfers(r.Lines)
+	text := []byte(rounds.FormatRound(r))
+	sum := c.Sealer.Hash(text)
+	r.ID = fmt.Sprintf("%s-%x", ledger.FormatMonth(r.Month), sum[:12])
+	id, value, err := c.Sealer.Sign(text)
+	m.must(err)
+	var signatures []ledger.DaySignature
+	for _, party := range r.ListParties() {
+		if party == m.liar {
+			signatures = append(signatures, ledger.DaySignature{KeyID: id, At: r.At, Value: value})
+		} else if tell := m.askAsLiar(party, &ledger.ClearingAsk{Sign: r}); tell.Refusal == "" {
+			signatures = append(signatures, tell.Signature)
+		}
+	}
+	for _, peer := range others {
+		m.askAsLiar(peer, &ledger.ClearingAsk{Drop: r.ID})
+	}
+	if r.Signatures = signatures; len(r.Lines) > 0 && len(signatures) == len(r.ListParties()) {
+		m.hoarded = append(m.hoarded, r)
+		m.note("dropped line round", r.ID, "%s of %v", r.ID, r.ListParties())
+	}
+	time.Sleep(time.Second)
 }
 
 // hoarder sits between the member's own clearer and its peers. It keeps their signatures and hides them from the
