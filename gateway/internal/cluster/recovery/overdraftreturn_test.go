@@ -8,6 +8,7 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 	"gongji/gateway/internal/simtest/restoretest"
@@ -73,35 +74,61 @@ func TestOverdraftIsDeductedOnce(t *testing.T) {
 }
 
 // TestLostTopUpCountsInItsYear: last year's wallet of 200.00 gets a top-up of 120.00 and pays
-// 300.00, and a restore loses both. The repeated top-up uses 120.00 of this year's quota, also after a refund.
+// 300.00, and a restore loses both. The repeated top-up uses 120.00 of this year's quota, whenever refunds come.
 func TestLostTopUpCountsInItsYear(t *testing.T) {
-	withLostAccounts(t, func(w *restoretest.LostRegion, _ string) {
-		id, now := makeWallet(w, "200.00"), time.Now()
-		newYear := time.Date(now.Year()+1, time.January, 2, 0, 0, 0, 0, time.UTC)
-		w.Skipped.Add(int64(newYear.Sub(now)))
-		passTime(time.Minute)
-		topUp := func() {
-			_, _, err := w.Regions[beijing].Service.CreateTopUp(w.T.Context(), regiontest.RequestKey("more"), id, 120_00)
-			w.Must(err)
-		}
-		wantUsed := func(when string) {
-			w.Must(w.Regions[beijing].ReadState(func(v ledger.View) error {
-				g, err := v.Grant(id)
-				w.Must(err)
-				used, err := v.UsedYear(string(g.Payer), newYear.Year())
-				if used != 120_00 {
-					w.T.Errorf("%s, %s of the quota are used", when, used)
+	t.Parallel()
+	for _, early := range []money.Amount{0, 40_00, 100_00, 250_00} {
+		t.Run(early.String(), func(t *testing.T) {
+			withLostAccounts(t, func(w *restoretest.LostRegion, _ string) {
+				id, wantUsed := makeOldWallet(w)
+				topUp := func() {
+					_, _, err := w.Regions[beijing].Service.CreateTopUp(w.T.Context(), regiontest.RequestKey("more"), id, 120_00)
+					w.Must(err)
 				}
-				return err
-			}))
-		}
+				w.TakeBackup()
+				topUp()
+				paid := w.Pay(shanghai, w.Niece, "lost", "300.00")
+				w.RecoverFully()
+				if early > 0 {
+					w.WantRefunded(shanghai, paid, "early", early)
+				}
+				topUp()
+				wantUsed("after the top-up", 120_00)
+				w.WantRefunded(shanghai, paid, "back", 300_00-early)
+				wantUsed("after the refund", 120_00)
+			}, restoretest.InBook, restoretest.InCoreWithNotes)
+		})
+	}
+}
+
+// TestEndedOldWalletUsesNoNewQuota: a restore loses a payment from last year's wallet, and its end.
+func TestEndedOldWalletUsesNoNewQuota(t *testing.T) {
+	withLostAccounts(t, func(w *restoretest.LostRegion, _ string) {
+		id, wantUsed := makeOldWallet(w)
 		w.TakeBackup()
-		topUp()
-		paid := w.Pay(shanghai, w.Niece, "lost", "300.00")
+		w.Pay(shanghai, w.Niece, "lost", "150.00")
+		_, _, err := w.Regions[beijing].Service.RevokeGrant(w.T.Context(), regiontest.RequestKey("revoke"), id)
+		w.Must(err)
 		w.RecoverFully()
-		topUp()
-		wantUsed("after the top-up")
-		w.WantRefunded(shanghai, paid, "back", 300_00)
-		wantUsed("after the refund")
-	}, restoretest.InBook, restoretest.InCoreWithNotes)
+		wantUsed("after the recovery", 0)
+	}, restoretest.InBook)
+}
+
+// makeOldWallet makes a wallet of 200.00 and begins the next year. The function checks that year's used quota.
+func makeOldWallet(w *restoretest.LostRegion) (string, func(when string, want money.Amount)) {
+	id, now := makeWallet(w, "200.00"), time.Now()
+	newYear := time.Date(now.Year()+1, time.January, 2, 0, 0, 0, 0, time.UTC)
+	w.Skipped.Add(int64(newYear.Sub(now)))
+	passTime(time.Minute)
+	return id, func(when string, want money.Amount) {
+		w.Must(w.Regions[beijing].ReadState(func(v ledger.View) error {
+			g, err := v.Grant(id)
+			w.Must(err)
+			used, err := v.UsedYear(string(g.Payer), newYear.Year())
+			if used != want {
+				w.T.Errorf("%s, %s of the quota are used", when, used)
+			}
+			return err
+		}))
+	}
 }

@@ -262,7 +262,7 @@ func placeInBook(x *journal.Tx, h *ledger.HoldRecord) money.Amount {
 		}
 		excess := ledger.YearAmount{Year: h.Year, Amount: amount - g.Reserve.Left}
 		resizeReserve(x, x.Now, g, amount)
-		if !x.ReplaysBefore(ledger.FormatResults) && h.Year > g.Reserve.Year { // as in addExcessYear
+		if countsExcess(x, g, h) {
 			assignYears(x, g, []ledger.YearAmount{excess})
 		}
 	}

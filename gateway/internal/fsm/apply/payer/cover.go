@@ -39,7 +39,7 @@ func drawFromCover(x *journal.Tx, h *ledger.HoldRecord, amount money.Amount) {
 			g.Reserve.Overdrawn += excess
 		}
 		drawReserve(x, g, h, amount-excess)
-		addExcessYear(x, g, h, amount-excess, excess)
+		addExcessYear(x, g, h, excess)
 	}
 	x.Grants.Put(g.ID, g)
 }

@@ -73,25 +73,47 @@ func addQuotaYears(x *journal.Tx, h *ledger.HoldRecord, drawn []ledger.YearAmoun
 		!slices.ContainsFunc(drawn, func(p ledger.YearAmount) bool { return p.Year != h.Year }) {
 		return
 	}
-	countInQuota(x, h, h.Counted, 0)
-	h.QuotaYears = append(h.QuotaYears, drawn...)
-	countInQuota(x, h, 0, h.Counted)
+	replaceQuotaYears(x, h, append(h.QuotaYears, drawn...))
 }
 
-// addExcessYear records that what a recovered hold has spent beyond its wallet is money of the hold's own year. A
-// refund would otherwise return it to the wallet's first year, and so free this year's quota.
-func addExcessYear(x *journal.Tx, g *ledger.GrantRecord, h *ledger.HoldRecord, drawn, excess money.Amount) {
-	if x.ReplaysBefore(ledger.FormatResults) || excess == 0 || h.Year <= g.Reserve.Year {
+// countsExcess reports whether what a recovered hold spends beyond its wallet is recorded as the newest money of the
+// hold's own year. A refund would otherwise return it to the wallet's first year, and so free this year's quota. A
+// corrected import has settleExcess instead.
+func countsExcess(x *journal.Tx, g *ledger.GrantRecord, h *ledger.HoldRecord) bool {
+	return !x.ReplaysBefore(ledger.FormatResults) && h.Year > g.Reserve.Year && !g.Status.Final() &&
+		(g.Origin == nil || g.Origin.Corrected == nil)
+}
+
+// addExcessYear records what a hold has just spent beyond its wallet.
+func addExcessYear(x *journal.Tx, g *ledger.GrantRecord, h *ledger.HoldRecord, excess money.Amount) {
+	if excess == 0 || !countsExcess(x, g, h) {
 		return
 	}
 	part := ledger.YearAmount{Year: h.Year, Amount: excess}
-	parts := fitYears(h.DrawnYears, max(drawn, ledger.SumYears(h.DrawnYears)), g.Reserve.Year)
-	h.DrawnYears = slices.Insert(parts, 0, part)
+	h.DrawnYears = slices.Insert(fitYears(h.DrawnYears, h.Counted.Less(excess), g.Reserve.Year), 0, part)
 	if len(h.QuotaYears) > 0 {
-		countInQuota(x, h, h.Counted, 0)
-		h.QuotaYears = slices.Insert(h.QuotaYears, 0, part)
-		countInQuota(x, h, 0, h.Counted)
+		replaceQuotaYears(x, h, append([]ledger.YearAmount{part}, h.QuotaYears...))
 	}
+}
+
+// settleFromNewest takes what has settled an overdraft from a hold's newest money. The lost top-up, when it is
+// repeated, counts that amount again.
+func settleFromNewest(x *journal.Tx, h *ledger.HoldRecord, amount money.Amount) {
+	cutNewest := func(parts []ledger.YearAmount) []ledger.YearAmount {
+		parts = slices.Clone(parts)
+		slices.Reverse(parts)
+		parts, _ = cutYears(parts, amount)
+		slices.Reverse(parts)
+		return parts
+	}
+	h.DrawnYears = cutNewest(h.DrawnYears)
+	replaceQuotaYears(x, h, cutNewest(h.QuotaYears))
+}
+
+func replaceQuotaYears(x *journal.Tx, h *ledger.HoldRecord, parts []ledger.YearAmount) {
+	countInQuota(x, h, h.Counted, 0)
+	h.QuotaYears = parts
+	countInQuota(x, h, 0, h.Counted)
 }
 
 // countInQuota updates the payer's quotas when the amount that a hold uses changes.
@@ -114,6 +136,9 @@ func returnToReserve(x *journal.Tx, g *ledger.GrantRecord, h *ledger.HoldRecord,
 	amount -= settled
 	if g.Origin != nil && g.Origin.Corrected != nil {
 		settleExcess(x, g, h, settled)
+	}
+	if settled > 0 && countsExcess(x, g, h) {
+		settleFromNewest(x, h, settled)
 	}
 	var parts []ledger.YearAmount
 	h.DrawnYears, parts = cutYears(h.DrawnYears, amount)
