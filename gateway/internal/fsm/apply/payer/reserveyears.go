@@ -77,16 +77,15 @@ func addQuotaYears(x *journal.Tx, h *ledger.HoldRecord, drawn []ledger.YearAmoun
 }
 
 // countsExcess reports whether what a recovered hold spends beyond its wallet is recorded as the newest money of the
-// hold's own year. A refund would otherwise return it to the wallet's first year, and so free this year's quota. A
-// corrected import has settleExcess instead.
+// hold's own year. A refund would otherwise return it to the wallet's first year, and so free this year's quota.
 func countsExcess(x *journal.Tx, g *ledger.GrantRecord, h *ledger.HoldRecord) bool {
-	return !x.ReplaysBefore(ledger.FormatResults) && h.Year > g.Reserve.Year && !g.Status.Final() &&
-		(g.Origin == nil || g.Origin.Corrected == nil)
+	return !x.ReplaysBefore(ledger.FormatResults) && h.Year > g.Reserve.Year && !g.Status.Final()
 }
 
-// addExcessYear records what a hold has just spent beyond its wallet.
+// addExcessYear records what a hold has just spent beyond its wallet. A suspended refund is no such spending, because
+// the hold does not count it.
 func addExcessYear(x *journal.Tx, g *ledger.GrantRecord, h *ledger.HoldRecord, excess money.Amount) {
-	if excess == 0 || !countsExcess(x, g, h) {
+	if excess == 0 || h.Counted < ledger.SumYears(h.QuotaYears)+excess || !countsExcess(x, g, h) {
 		return
 	}
 	part := ledger.YearAmount{Year: h.Year, Amount: excess}
@@ -136,8 +135,7 @@ func returnToReserve(x *journal.Tx, g *ledger.GrantRecord, h *ledger.HoldRecord,
 	amount -= settled
 	if g.Origin != nil && g.Origin.Corrected != nil {
 		settleExcess(x, g, h, settled)
-	}
-	if settled > 0 && countsExcess(x, g, h) {
+	} else if settled > 0 && countsExcess(x, g, h) {
 		settleFromNewest(x, h, settled)
 	}
 	var parts []ledger.YearAmount
