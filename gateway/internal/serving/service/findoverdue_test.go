@@ -49,7 +49,12 @@ func TestFinishedPaymentIsNotOverdueWhilePayerRegionIsDown(t *testing.T) {
 		change := func(r *client.PaymentRequest) { r.Confirm, r.AllowPartial = client.ConfirmAuto, new(false) }
 		var declined client.Payment
 		var both sync.WaitGroup // A later payment would not ask a region that has been found silent.
-		both.Go(func() { declined = w.makePayment(w.sh, child, "60.00", change) })
+		both.Go(func() {
+			var err error
+			if declined, err = w.sh.MakePayment(w.t.Context(), child, "other-visit", "60.00", change); err != nil {
+				w.t.Error(err)
+			}
+		})
 		paid := w.makePayment(w.sh, child, "50.00", change)
 		both.Wait()
 		letPass(time.Minute)
