@@ -50,6 +50,7 @@ func TestFinishedPaymentIsNotOverdueWhilePayerRegionIsDown(t *testing.T) {
 		var declined client.Payment
 		var both sync.WaitGroup // A later payment would not ask a region that has been found silent.
 		both.Go(func() {
+			time.Sleep(100 * time.Millisecond) // The list of work shows the older payment first.
 			var err error
 			if declined, err = w.sh.MakePayment(w.t.Context(), child, "other-visit", "60.00", change); err != nil {
 				w.t.Error(err)
