@@ -19,7 +19,7 @@ func (b *Bus) SetLaneFaults(l federation.Lane, f Faults) {
 	b.laneState(l).faults = &f
 }
 
-// Cut makes the records of a lane's sender fail, until Mend. If the lane is an Inbox, nobody can write or read it.
+// Cut disconnects a lane, so that its sender's writes fail. For an Inbox, all reads and writes fail.
 func (b *Bus) Cut(l federation.Lane) { b.changeLane(l, func(s *lane) { s.cut = true }) }
 
 // Mend ends a Cut.
