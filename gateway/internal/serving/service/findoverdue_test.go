@@ -47,16 +47,16 @@ func TestFinishedPaymentIsNotOverdueWhilePayerRegionIsDown(t *testing.T) {
 		w.makeGrant(payers[2], child, func(g *client.GrantRequest) { g.PerPaymentLimit = "50.00" })
 		w.cutPair(shanghai, beijing)
 		change := func(r *client.PaymentRequest) { r.Confirm, r.AllowPartial = client.ConfirmAuto, new(false) }
-		var declined client.Payment
+		var paid client.Payment
 		var both sync.WaitGroup // A later payment would not ask a region that has been found silent.
 		both.Go(func() {
-			time.Sleep(100 * time.Millisecond) // The list of work shows the older payment first.
 			var err error
-			if declined, err = w.sh.MakePayment(w.t.Context(), child, "other-visit", "60.00", change); err != nil {
+			if paid, err = w.sh.MakePayment(w.t.Context(), child, "other-visit", "50.00", change); err != nil {
 				w.t.Error(err)
 			}
 		})
-		paid := w.makePayment(w.sh, child, "50.00", change)
+		letPass(100 * time.Millisecond) // The list of work shows the older payment first.
+		declined := w.makePayment(w.sh, child, "60.00", change)
 		both.Wait()
 		letPass(time.Minute)
 		const waits = "release_unconfirmed gateway 110000"
