@@ -46,7 +46,7 @@ func (f *Federation) runHere(ctx context.Context, n topology.Node) error {
 	}
 	run := (*node.Node).Run
 	if f.hasProxy(n) {
-		control.api, run = n.InnerAPI(), f.runBehindProxy(n)
+		control.api, run = n.InnerAPI(), runBehindProxy(f.network, n)
 	}
 	err = control.openAndRun(ctx, layout.Config(n.ID), log, node.Deps{Core: f.coreOf(n)}, run)
 	return errors.Join(err, log.Close())

@@ -58,10 +58,12 @@ func (f *Federation) hasProxy(n topology.Node) bool {
 
 // runBehindProxy returns a function that runs a node and its proxy. They stop together, so that the address of a
 // stopped node refuses connections.
-func (f *Federation) runBehindProxy(n topology.Node) func(*node.Node, context.Context) error {
+//
+// It is not a method, because every importer would then compile the generic types of node.Node again.
+func runBehindProxy(network *sandbox.Network, n topology.Node) func(*node.Node, context.Context) error {
 	return func(inner *node.Node, ctx context.Context) error {
 		group, ctx := errgroup.WithContext(ctx)
-		group.Go(func() error { return f.network.RunProxy(ctx, n) })
+		group.Go(func() error { return network.RunProxy(ctx, n) })
 		group.Go(func() error { return inner.Run(ctx) })
 		return group.Wait()
 	}
