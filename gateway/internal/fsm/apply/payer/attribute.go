@@ -255,16 +255,14 @@ func placeInBook(x *journal.Tx, h *ledger.HoldRecord) money.Amount {
 		account.Status != adapters.StatusNormal {
 		return 0
 	}
+	var excess money.Amount
 	if drawn && amount > g.Reserve.Left {
 		// A wallet that has ended is empty because it has returned its money, and correctWalletReturn lowers that amount.
 		if x.ReplaysBefore(ledger.FormatRoutine) || !g.Status.Final() {
-			g.Reserve.Overdrawn += amount - g.Reserve.Left
+			excess = amount - g.Reserve.Left
+			g.Reserve.Overdrawn += excess
 		}
-		excess := ledger.YearAmount{Year: h.Year, Amount: amount - g.Reserve.Left}
 		resizeReserve(x, x.Now, g, amount)
-		if countsExcess(x, g, h) {
-			assignYears(x, g, []ledger.YearAmount{excess})
-		}
 	}
 	fresh := &ledger.HoldRecord{
 		Hold:    hold.Hold{ID: h.ID, GrantID: h.GrantID, State: hold.Requested, Checked: true, Amount: amount},
@@ -273,6 +271,7 @@ func placeInBook(x *journal.Tx, h *ledger.HoldRecord) money.Amount {
 	holdInBook(x, x.Now, fresh)
 	h.DrawnYears = fresh.DrawnYears
 	addQuotaYears(x, h, fresh.QuotaYears)
+	recordExcess(x, h, fresh.Amount, excess)
 	return fresh.Amount
 }
 

@@ -19,29 +19,30 @@ import (
 // coverRetry is the longest wait before a core is asked again for what the account did not have.
 const coverRetry = time.Hour
 
-// drawFromCover takes an amount from what is left of a virtual limit, or with a negative one gives it back.
-func drawFromCover(x *journal.Tx, h *ledger.HoldRecord, amount money.Amount) {
+// drawFromCover takes an amount from what is left of a virtual limit, or with a negative one gives it back. It returns
+// the part that the wallet does not have.
+func drawFromCover(x *journal.Tx, h *ledger.HoldRecord, amount money.Amount) money.Amount {
 	g := x.Grants.Get(h.GrantID)
 	if g == nil {
-		return
+		return 0
 	}
 	if isWalletClosed(x, x.Now, g) {
 		if h.Placed.IsZero() { // it will have no release, with which publishHoldEnd would report the money
 			x.PublishWalletReturn(g, h.ID, -amount)
 		}
-		return
+		return 0
 	}
+	excess := amount.Less(g.Reserve.Left)
 	if amount < 0 {
 		returnToReserve(x, g, h, -amount)
 	} else {
-		excess := amount.Less(g.Reserve.Left)
 		if !x.ReplaysBefore(ledger.FormatWallet) {
 			g.Reserve.Overdrawn += excess
 		}
 		drawReserve(x, g, h, amount-excess)
-		addExcessYear(x, g, h, excess)
 	}
 	x.Grants.Put(g.ID, g)
+	return excess
 }
 
 // resizeCover counts what is to be left among the account's open holds, so that no other payment takes it while the

@@ -103,7 +103,8 @@ func updateHoldUse(x *journal.Tx, h *ledger.HoldRecord) {
 		h.Counted = h.UsedAmount()
 		correctWalletReturn(x, h, by)
 		if h.InCore && h.IsDrawn() {
-			drawFromCover(x, h, by)
+			excess := drawFromCover(x, h, by)
+			recordExcess(x, h, h.Counted, excess)
 		}
 	}
 	if !h.InCore {

@@ -80,15 +80,16 @@ func listAllHolds(x *journal.Tx, g *ledger.GrantRecord) []*ledger.HoldRecord {
 // amount than the replay, as after a restore, the newest years count.
 func applyReplay(x *journal.Tx, g *ledger.GrantRecord, w *walletReplay) {
 	for i, h := range w.holds {
-		replaceYears(x, h, w.drawn[i])
+		replaceYears(x, h, h.Counted, w.drawn[i])
 	}
 	takeLaterYears(x, g, g.Reserve.Left)
 	assignYears(x, g, fitYears(w.left, g.Reserve.Left, x.BenefitYear(x.Now)))
 }
 
-func replaceYears(x *journal.Tx, h *ledger.HoldRecord, drawn []ledger.YearAmount) {
+// replaceYears records which money a hold has drawn. The rest of its total is an excess.
+func replaceYears(x *journal.Tx, h *ledger.HoldRecord, total money.Amount, drawn []ledger.YearAmount) {
 	countInQuota(x, h, h.Counted, 0)
-	h.QuotaYears, h.DrawnYears = drawn, fitYears(drawn, h.Counted, h.Year)
+	h.QuotaYears, h.DrawnYears = drawn, fitYears(drawn, total, h.Year)
 	countInQuota(x, h, 0, h.Counted)
 	x.Holds.Put(h.ID, h)
 }
@@ -105,7 +106,7 @@ func settleExcess(x *journal.Tx, g *ledger.GrantRecord, from *ledger.HoldRecord,
 	for _, h := range listHolds(x, g) {
 		if lacks := h.Counted.Less(ledger.SumYears(h.QuotaYears)); h.ID != from.ID && lacks > 0 && len(freed) > 0 {
 			freed, taken = cutYears(freed, lacks)
-			replaceYears(x, h, append(taken, h.QuotaYears...))
+			replaceYears(x, h, h.Counted, append(taken, h.QuotaYears...))
 		}
 	}
 }

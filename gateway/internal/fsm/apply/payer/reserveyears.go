@@ -73,46 +73,20 @@ func addQuotaYears(x *journal.Tx, h *ledger.HoldRecord, drawn []ledger.YearAmoun
 		!slices.ContainsFunc(drawn, func(p ledger.YearAmount) bool { return p.Year != h.Year }) {
 		return
 	}
-	replaceQuotaYears(x, h, append(h.QuotaYears, drawn...))
+	countInQuota(x, h, h.Counted, 0)
+	h.QuotaYears = append(h.QuotaYears, drawn...)
+	countInQuota(x, h, 0, h.Counted)
 }
 
-// countsExcess reports whether what a recovered hold spends beyond its wallet is recorded as the newest money of the
-// hold's own year. A refund would otherwise return it to the wallet's first year, and so free this year's quota.
-func countsExcess(x *journal.Tx, g *ledger.GrantRecord, h *ledger.HoldRecord) bool {
-	return !x.ReplaysBefore(ledger.FormatResults) && h.Year > g.Reserve.Year && !g.Status.Final()
-}
-
-// addExcessYear records what a hold has just spent beyond its wallet. A suspended refund is no such spending, because
-// the hold does not count it.
-func addExcessYear(x *journal.Tx, g *ledger.GrantRecord, h *ledger.HoldRecord, excess money.Amount) {
-	if excess == 0 || h.Counted < ledger.SumYears(h.QuotaYears)+excess || !countsExcess(x, g, h) {
+// recordExcess is called when a recovered hold has drawn a total, of which its wallet lacked the excess. Like the
+// excess of a corrected import, that part counts in the hold's own year, and a refund returns it first.
+func recordExcess(x *journal.Tx, h *ledger.HoldRecord, total, excess money.Amount) {
+	if excess == 0 || x.ReplaysBefore(ledger.FormatResults) {
 		return
 	}
-	part := ledger.YearAmount{Year: h.Year, Amount: excess}
-	h.DrawnYears = slices.Insert(fitYears(h.DrawnYears, h.Counted.Less(excess), g.Reserve.Year), 0, part)
-	if len(h.QuotaYears) > 0 {
-		replaceQuotaYears(x, h, append([]ledger.YearAmount{part}, h.QuotaYears...))
+	if first := x.Grants.Get(h.GrantID).Reserve.Year; h.Year > first {
+		replaceYears(x, h, total, fitYears(h.DrawnYears, total.Less(excess), first))
 	}
-}
-
-// settleFromNewest takes what has settled an overdraft from a hold's newest money. The lost top-up, when it is
-// repeated, counts that amount again.
-func settleFromNewest(x *journal.Tx, h *ledger.HoldRecord, amount money.Amount) {
-	cutNewest := func(parts []ledger.YearAmount) []ledger.YearAmount {
-		parts = slices.Clone(parts)
-		slices.Reverse(parts)
-		parts, _ = cutYears(parts, amount)
-		slices.Reverse(parts)
-		return parts
-	}
-	h.DrawnYears = cutNewest(h.DrawnYears)
-	replaceQuotaYears(x, h, cutNewest(h.QuotaYears))
-}
-
-func replaceQuotaYears(x *journal.Tx, h *ledger.HoldRecord, parts []ledger.YearAmount) {
-	countInQuota(x, h, h.Counted, 0)
-	h.QuotaYears = parts
-	countInQuota(x, h, 0, h.Counted)
 }
 
 // countInQuota updates the payer's quotas when the amount that a hold uses changes.
@@ -135,8 +109,8 @@ func returnToReserve(x *journal.Tx, g *ledger.GrantRecord, h *ledger.HoldRecord,
 	amount -= settled
 	if g.Origin != nil && g.Origin.Corrected != nil {
 		settleExcess(x, g, h, settled)
-	} else if settled > 0 && countsExcess(x, g, h) {
-		settleFromNewest(x, h, settled)
+	} else if !x.ReplaysBefore(ledger.FormatResults) {
+		h.DrawnYears, _ = cutYears(h.DrawnYears, settled)
 	}
 	var parts []ledger.YearAmount
 	h.DrawnYears, parts = cutYears(h.DrawnYears, amount)
