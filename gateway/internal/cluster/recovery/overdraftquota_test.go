@@ -58,20 +58,12 @@ func importOldWallet(w *restoretest.LostRegion, corrected bool, before ...func(*
 
 // TestLostTopUpOfImportedWallet is TestLostTopUpCountsInItsYear for an imported wallet.
 func TestLostTopUpOfImportedWallet(t *testing.T) {
+	t.Parallel()
 	for name, corrected := range map[string]bool{"imported": false, "corrected": true} {
 		for _, early := range []money.Amount{0, 40_00, 100_00, 250_00} {
 			t.Run(name+"-"+early.String(), func(t *testing.T) {
 				withLostAccounts(t, func(w *restoretest.LostRegion, _ string) {
 					id := importOldWallet(w, corrected)
-					used := func() (used money.Amount) {
-						w.Must(w.Regions[beijing].ReadState(func(v ledger.View) error {
-							g, err := v.Grant(id)
-							w.Must(err)
-							used, err = v.UsedYear(string(g.Payer), 2000)
-							return err
-						}))
-						return used
-					}
 					topUp := func() {
 						key := regiontest.RequestKey("more")
 						_, _, err := w.Regions[beijing].Service.CreateTopUp(w.T.Context(), key, id, 120_00)
@@ -85,13 +77,11 @@ func TestLostTopUpOfImportedWallet(t *testing.T) {
 						w.WantRefunded(shanghai, paid, "early", early)
 					}
 					topUp()
-					first := used()
+					wantQuota(w, id, "after the top-up", 120_00)
 					w.WantRefunded(shanghai, paid, "back", 300_00-early)
 					wantLeft(w, id, "320.00")
 					w.WantSpent(beijing, 0, 320_00)
-					if last := used(); first != 120_00 || last != 120_00 {
-						w.T.Errorf("quota %s after the top-up, %s after the refund; want 120.00", first, last)
-					}
+					wantQuota(w, id, "after the refund", 120_00)
 				}, restoretest.InBook, restoretest.InCoreWithNotes)
 			})
 		}

@@ -96,20 +96,34 @@ func replaceYears(x *journal.Tx, h *ledger.HoldRecord, total money.Amount, drawn
 
 // settleExcess uses an amount that a hold returns for the hold's own excess, and then for that of the other holds.
 func settleExcess(x *journal.Tx, g *ledger.GrantRecord, from *ledger.HoldRecord, amount money.Amount) {
-	own := min(amount, ledger.SumYears(from.DrawnYears).Less(ledger.SumYears(from.QuotaYears)))
+	own := min(amount, findExcess(g, from, ledger.SumYears(from.DrawnYears)))
 	rest, _ := cutYears(from.DrawnYears, own)
 	var freed, taken []ledger.YearAmount
 	from.DrawnYears, freed = cutYears(rest, amount-own)
+	if amount > own && !x.ReplaysBefore(ledger.FormatResults) {
+		freed = fitYears(freed, amount-own, g.Reserve.Year)
+	}
 	if len(freed) == 0 {
 		return
 	}
 	for _, h := range listHolds(x, g) {
-		if lacks := h.Counted.Less(ledger.SumYears(h.QuotaYears)); h.ID != from.ID && lacks > 0 && len(freed) > 0 {
+		if lacks := findExcess(g, h, h.Counted); h.ID != from.ID && lacks > 0 && len(freed) > 0 {
 			freed, taken = cutYears(freed, lacks)
 			replaceYears(x, h, h.Counted, append(taken, h.QuotaYears...))
 		}
 	}
 }
+
+// findExcess returns the part of a hold's total that its wallet did not have. Unless a correction has replayed the
+// wallet, a hold without years has only money of its own year.
+func findExcess(g *ledger.GrantRecord, h *ledger.HoldRecord, total money.Amount) money.Amount {
+	if len(h.QuotaYears) == 0 && !isCorrected(g) {
+		return 0
+	}
+	return total.Less(ledger.SumYears(h.QuotaYears))
+}
+
+func isCorrected(g *ledger.GrantRecord) bool { return g.Origin != nil && g.Origin.Corrected != nil }
 
 // fitYears returns a copy of a list that adds up to total. What the list lacks belongs to year.
 func fitYears(parts []ledger.YearAmount, total money.Amount, year int) []ledger.YearAmount {
