@@ -115,7 +115,7 @@ func settleExcess(x *journal.Tx, g *ledger.GrantRecord, from *ledger.HoldRecord,
 }
 
 // findExcess returns the part of a hold's total that its wallet did not have. Unless a correction has replayed the
-// wallet, a hold without years has only money of its own year.
+// wallet, a hold without years has only money of its own year. A hold that is all excess has one year with zero.
 func findExcess(g *ledger.GrantRecord, h *ledger.HoldRecord, total money.Amount) money.Amount {
 	if len(h.QuotaYears) == 0 && !isCorrected(g) {
 		return 0

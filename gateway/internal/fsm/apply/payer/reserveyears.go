@@ -105,8 +105,8 @@ func countInQuota(x *journal.Tx, h *ledger.HoldRecord, before, after money.Amoun
 // returnToReserve puts an amount that a hold no longer needs back into its wallet. An overdraft is settled first.
 func returnToReserve(x *journal.Tx, g *ledger.GrantRecord, h *ledger.HoldRecord, amount money.Amount) {
 	settled := min(amount, g.Reserve.Overdrawn)
-	if settled > 0 && h.InCore && len(h.DrawnYears) > 0 && !x.ReplaysBefore(ledger.FormatResults) {
-		h.DrawnYears = fitYears(h.DrawnYears, h.Counted+amount, h.Year) // Earlier formats left an excess out.
+	if settled > 0 && h.InCore && !x.ReplaysBefore(ledger.FormatResults) {
+		h.DrawnYears = fitYears(h.QuotaYears, h.Counted+amount, h.Year) // Earlier formats left an excess out.
 	}
 	g.Reserve.Overdrawn -= settled
 	amount -= settled
