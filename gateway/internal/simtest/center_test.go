@@ -5,6 +5,7 @@ package simtest_test
 import (
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -335,9 +336,31 @@ func (c *centerDrill) hasOpenAlarm(code federation.Region, what string) bool {
 	})
 }
 
+// finishRoundsWithout follows the runbook of a merger: Guangzhou's transfers of rounds that the successor does not know
+// are paid and confirmed first.
+func (c *centerDrill) finishRoundsWithout(successor federation.Region) {
+	var known []ledger.Clearing
+	c.must(c.Regions[successor].ReadState(func(v ledger.View) error {
+		var err error
+		known, err = v.ListClearings(0)
+		return err
+	}))
+	isUnknown := func(t admin.ClearingTransfer) bool {
+		return t.State != admin.TransferConfirmed && strings.HasPrefix(t.Reference, ledger.RoundPrefix) &&
+			!slices.ContainsFunc(known, func(r ledger.Clearing) bool { return r.ID == t.Round })
+	}
+	const passes = 3 // The payer learns of a withdrawal and pays, and then both sides match the payment.
+	for i := 0; i < passes && slices.ContainsFunc(c.bank.listTransfers(guangzhou), isUnknown); i++ {
+		c.work(c.codes...)
+		c.bank.playOffices(false)
+		c.work(c.codes...)
+	}
+}
+
 // merge switches off Guangzhou, whose past days are closed. One of its payers then gets a refund.
 func (c *centerDrill) merge(successor federation.Region) {
 	c.bank.finishPending()
+	c.finishRoundsWithout(successor)
 	c.findMember(guangzhou).State = federation.MemberClosed
 	m := c.findMember(successor)
 	m.Aliases = append(m.Aliases, federation.SuccessorAlias(guangzhou))

@@ -22,5 +22,6 @@ func TestDrillsWithMoreSeeds(t *testing.T) {
 	plans = append(plans, drawPlan(585701237)) // A successor needs an absent region's lines after a change of the center.
 	plans = append(plans, drawPlan(585701201)) // A wallet spends refunds that a repair later turns into suspense items.
 	plans = append(plans, drawPlan(430931201)) // A recovered payment has overdrawn an older wallet, and is refunded.
+	plans = append(plans, drawPlan(60640455))  // A region has an open transfer of a round when it is merged.
 	runPlans(t, plans)
 }
