@@ -39,6 +39,8 @@ func (c *clearingExport) exportClaim(ctx context.Context, p *cli.Program) error 
 	if err != nil {
 		return err
 	}
+	p.Warn("本区共济人支付的款项不在其中，请从监管数据中一方为 local 的记录取得。 / " +
+		"The file excludes this region's own payers. The supervision feed lists them with the side local.\n")
 	return p.Print("%s: %d rows for %s, gross receivable %s\n", c.Out, len(claim.Rows), claim.Month, claim.Total.Net)
 }
 

@@ -159,6 +159,7 @@ type reader struct {
 func read(path string, o spreadsheet.Options, refusals *spreadsheet.Refusals) (Statement, spreadsheet.About, error) {
 	r := reader{isSigned: o.Mapping.Outflow == mapping.Negative}
 	o.Columns, o.Frame = columns(), r.readFrame
+	o.WrongFile, o.CheckHeading = notAStatement(), checkHeading
 	before, remarks := refusals.All, 0
 	about, err := spreadsheet.Each(path, o, refusals, func(row spreadsheet.Row) error {
 		if len(r.rows) == RowsMax {

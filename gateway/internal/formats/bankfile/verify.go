@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
@@ -240,21 +241,24 @@ func (t tally) accepted(since tally, stated total) []int64 {
 }
 
 func (r *reader) checkTotals(isSigned bool) error {
-	var all, above tally
+	var all, above, firstMonth tally
 	for i := range r.rows {
 		all = all.plus(&r.rows[i], isSigned)
 	}
 	previous, next := map[total]tally{}, 0
 	for _, t := range r.totals {
 		for ; next < t.after; next++ {
-			above = above.plus(&r.rows[next], isSigned)
+			if above = above.plus(&r.rows[next], isSigned); isSameMonth(r.rows[next].Day, r.from) {
+				firstMonth = firstMonth.plus(&r.rows[next], isSigned)
+			}
 		}
 		kind := total{label: t.label, side: t.side, isCount: t.isCount}
 		accepted := all.accepted(tally{}, t)
 		if t.after > 0 {
 			accepted = slices.Concat(above.accepted(previous[kind], t), above.accepted(tally{}, t), accepted)
 		}
-		if previous[kind] = above; slices.Contains(accepted, t.value) {
+		hasEarlierDays := r.countsEarlierDays(t) && max(t.value, -t.value) >= firstMonth.accepted(tally{}, t)[0]
+		if previous[kind] = above; slices.Contains(accepted, t.value) || hasEarlierDays {
 			continue
 		}
 		reason := bilingual.Format("the total is %s yuan, but the rows add up to %s", "合计为%s元，但各行之和为%s元",
@@ -265,6 +269,19 @@ func (r *reader) checkTotals(isSigned bool) error {
 		return &spreadsheet.RowError{Row: t.row, Reason: reason, Fix: exportAgain()}
 	}
 	return nil
+}
+
+// countsEarlierDays reports whether a total runs from the start of a month that began before the statement's period.
+func (r *reader) countsEarlierDays(t total) bool {
+	if r.from == 0 || !strings.Contains(t.label, "本月") || !strings.Contains(t.label, "累计") {
+		return false
+	}
+	return isSameMonth(r.from.AddDays(-1), r.from) && (t.after == 0 || isSameMonth(r.rows[t.after-1].Day, r.from))
+}
+
+func isSameMonth(a, b date.Date) bool {
+	const length = len("2006-01")
+	return b.Valid() && a.String()[:length] == b.String()[:length]
 }
 
 func (r *reader) makeEntries(g reading) ([]Entry, error) {
@@ -278,24 +295,29 @@ func (r *reader) makeEntries(g reading) ([]Entry, error) {
 		}
 		e := b.Entry
 		e.Incoming, e.Amount = change > 0, max(change, -change)
-		key := Entry{Serial: e.Serial, Day: e.Day, Incoming: e.Incoming, Amount: e.Amount}
-		first := earlier[key]
-		earlier[key] = seen{cmp.Or(first.row, e.Row), first.count + 1}
-		switch {
-		case first.count > 0 && !b.hasBalance:
-			return nil, &spreadsheet.RowError{Row: e.Row, Fix: exportAgain(), Reason: bilingual.Format(
-				"row %d has the same serial number, day and amount", "与第%d行的流水号、日期和金额都相同", first.row)}
-		case first.count > 0: // the balances prove that both were booked
-			e.Serial += "#" + strconv.Itoa(first.count+1)
-		}
 		other, err := r.findCounterparty(b, e.Incoming)
 		if err != nil {
 			return nil, err
 		}
 		e.Account = cmp.Or(e.Account, other)
+		key := Entry{Serial: e.Serial, Day: e.Day, Incoming: e.Incoming, Amount: e.Amount}
+		first := earlier[key]
+		earlier[key] = seen{cmp.Or(first.row, e.Row), first.count + 1}
+		switch {
+		case first.count > 0 && !b.hasBalance && !isFee(&e):
+			return nil, &spreadsheet.RowError{Row: e.Row, Fix: exportAgain(), Reason: bilingual.Format(
+				"row %d has the same serial number, day and amount", "与第%d行的流水号、日期和金额都相同", first.row)}
+		case first.count > 0: // the balances prove that both were booked, or they are fees
+			e.Serial += "#" + strconv.Itoa(first.count+1)
+		}
 		entries = append(entries, e)
 	}
 	return entries, nil
+}
+
+// isFee reports whether the bank has charged a fee. It charges equal fees for the payments of a batch.
+func isFee(e *Entry) bool {
+	return !e.Incoming && e.Account == "" && strings.Contains(e.Remark, "手续费")
 }
 
 // findCounterparty chooses between the payer's and the payee's account. A reversal may keep those of the original.

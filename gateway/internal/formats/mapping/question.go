@@ -98,5 +98,6 @@ func (q *Question) Prompt(say func(en, zh string) string) string {
 		}
 		lines = append(lines, line)
 	}
+	lines = append(lines, "  q) "+say("this is the wrong file, or I want to stop", "选错了文件，或不想继续"))
 	return strings.Join(lines, "\n") + "\n" + say("Type a number, or q to stop", "请输入序号，或输入 q 退出") + ": "
 }

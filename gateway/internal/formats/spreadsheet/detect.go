@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 
 	"golang.org/x/text/transform"
@@ -27,8 +29,8 @@ var (
 	jsonStart   = regexp.MustCompile(`^(\{\s*["}]|\[\s*[\[{"\]])`)
 )
 
-// readBook opens a file that has sheets. It returns false for plain text.
-func readBook(file *io.SectionReader) (book, bool, error) {
+// readBook opens a file that has sheets. It returns false for plain text. wrongFile is Options.WrongFile.
+func readBook(file *io.SectionReader, wrongFile error) (book, bool, error) {
 	head := make([]byte, probeSize)
 	n, err := file.ReadAt(head, 0)
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -41,13 +43,15 @@ func readBook(file *io.SectionReader) (book, bool, error) {
 	case biff.Detect(head[:n]):
 		b, err = readBinaryBook(file)
 	case text == "" && n < probeSize:
-		err = fileError("it is empty", "文件为空")
+		err = cmp.Or(wrongFile, fileError("it is empty", "文件为空"))
+	case slices.Contains([]string{"image/png", "image/jpeg"}, http.DetectContentType(head[:n])):
+		err = cmp.Or(wrongFile, fileError("it is a picture: ask for the original spreadsheet", "这是图片：请索取原始表格"))
 	case archiveStart.MatchString(text) && archiveType.MatchString(text):
 		b, err = readWebArchive(file, text)
 	case markupStart.MatchString(text), titledTable.MatchString(text):
 		b, err = readMarkup(file, text)
 	default:
-		return nil, false, notATable(text)
+		return nil, false, notATable(text, wrongFile)
 	}
 	return b, true, err
 }
@@ -84,12 +88,12 @@ func readMarkup(file *io.SectionReader, head string) (book, error) {
 }
 
 // notATable rejects texts that have a spreadsheet's name or icon but another format, and names the format.
-func notATable(head string) error {
+func notATable(head string, wrongFile error) error {
 	switch {
 	case strings.HasPrefix(head, "%PDF"), strings.HasPrefix(head, "%pdf"):
-		return fileError("it is a PDF: ask for the original spreadsheet", "这是PDF文件：请索取原始表格")
+		return cmp.Or(wrongFile, fileError("it is a PDF: ask for the original spreadsheet", "这是PDF文件：请索取原始表格"))
 	case jsonStart.MatchString(head):
-		return fileError("it is JSON, not a table", "这是JSON文件，不是表格")
+		return cmp.Or(wrongFile, fileError("it is JSON, not a table", "这是JSON文件，不是表格"))
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ const aheadMax = 1 << 16
 // findHeader finds the header in a source that was just opened. It returns the source's errors. What is wrong with the
 // header is the table's problem.
 func (t *Table) findHeader() error {
-	if err := t.readAhead(); err != nil {
+	if err := cmp.Or(t.readAhead(), t.checkPossibleHeadings()); err != nil {
 		return err
 	}
 	v, top, height := newVocabulary(t.options), -1, 0
@@ -74,7 +74,7 @@ func (t *Table) findHeader() error {
 		}
 	}
 	if top < 0 {
-		t.problem = t.layout.missingError(0)
+		t.problem = cmp.Or(t.checkWrongFile(), t.layout.missingError(0))
 		return nil
 	}
 	title, header := t.ahead[:top], t.ahead[top:top+height]
@@ -117,7 +117,7 @@ func (t *Table) checkHeader() error {
 		}
 	}
 	if !l.isComplete() {
-		return t.doubt(l.missingError(t.about.HeaderRow), missing...)
+		return cmp.Or(t.checkWrongFile(), t.doubt(l.missingError(t.about.HeaderRow), missing...))
 	}
 	for _, u := range l.used {
 		if u.at < 0 {

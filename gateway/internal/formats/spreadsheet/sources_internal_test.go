@@ -10,7 +10,7 @@ import (
 
 // DescribeBook describes everything that the sources of a file with sheets deliver, one line for each sheet and row.
 func DescribeBook(data string) (string, error) {
-	b, ok, err := readBook(io.NewSectionReader(strings.NewReader(data), 0, int64(len(data))))
+	b, ok, err := readBook(io.NewSectionReader(strings.NewReader(data), 0, int64(len(data))), nil)
 	if err != nil || !ok {
 		return "", cmp.Or(err, fileError("it is a text", ""))
 	}

@@ -91,6 +91,13 @@ type Options struct {
 	Columns []Column
 	Foreign func(Row) bool // reports rows that do not concern the caller: they are only added to totals; may be nil
 
+	// WrongFile replaces the error of a file that is no table, or whose table has neither the header nor any date. It
+	// is for lists in which every row has a date, and may be nil.
+	WrongFile error
+	// CheckHeading gets each text that may be a heading. An error rejects the file, whatever the mapping says. It may be
+	// nil.
+	CheckHeading func(text string) error
+
 	// Content is read in place of the file at the path, unless it is nil. It must not change during the reading.
 	Content []byte
 
@@ -159,7 +166,7 @@ func openContent(content *io.SectionReader, file io.Closer, o Options) (*Table, 
 		return nil, errors.Join(fileError("it is larger than 1 GiB: split it", "文件超过1 GiB：请拆分"), file.Close())
 	}
 	var t *Table
-	b, hasSheets, err := readBook(content)
+	b, hasSheets, err := readBook(content, o.WrongFile)
 	switch {
 	case err != nil:
 	case hasSheets:

@@ -42,7 +42,7 @@ func (m *matching) concernsClearing(row *bankfile.Entry, e *ledger.BankEntry) bo
 		return false // the other side's view of a transfer with a region that this one has taken over
 	case isTakenOver && !row.Incoming && strings.Contains(row.Remark, "批量"):
 		return true // The totals of that region's payment lists are unknown, so a person checks each batch.
-	case e.Remark != "" || m.isLabeledReturn(row):
+	case e.Remark != "" || isLabeledReturn(row):
 		return true
 	}
 	return slices.ContainsFunc(m.byAmount[e.Amount], func(t *ledger.OwnTransfer) bool {
@@ -52,11 +52,12 @@ func (m *matching) concernsClearing(row *bankfile.Entry, e *ledger.BankEntry) bo
 	})
 }
 
-// isLabeledReturn reports whether the bank calls a credit a return, and it has a member's account or a known amount.
-// The deadline would not find it if the payee has wrongly confirmed the transfer by hand.
-func (m *matching) isLabeledReturn(row *bankfile.Entry) bool {
-	return row.Incoming && strings.Contains(row.Remark, "退汇") &&
-		(len(m.byAmount[row.Amount]) > 0 || m.isAccountOf(row.Account, m.others...))
+// isLabeledReturn reports whether the bank calls a credit a return. It may come from the bank's own account, and lack
+// a fee. The deadline would not find it if the payee has wrongly confirmed the transfer by hand.
+func isLabeledReturn(row *bankfile.Entry) bool {
+	return row.Incoming && slices.ContainsFunc([]string{"退汇", "退票", "汇款退回"}, func(word string) bool {
+		return strings.Contains(row.Remark, word)
+	})
 }
 
 // isDayCounted reports whether a transfer already has the sum of this statement's rows for it on an entry's day. One

@@ -191,10 +191,33 @@ func (b *Book) DescribeEntries(month date.Date, out *admin.Clearing) {
 		open.Help = &admin.BankHelp{Explanation: b.explainEntry(e), Advice: b.advise(e, recent, paid)}
 		out.Unidentified = append(out.Unidentified, open)
 	}
-	other := b.listEntries(func(e *ledger.BankEntry) bool { return e.Void && e.Why != WhyReturned && e.Day >= month })
-	for _, e := range other[max(len(other)-UnidentifiedMax, 0):] {
-		out.OtherBusiness = append(out.OtherBusiness, describeEntry(e.Share("", e.Amount)))
+	allocated := b.sumAllocatedByEntry()
+	sumOther := func(e *ledger.BankEntry) money.Amount {
+		if e.Void {
+			return e.Amount
+		}
+		if allocated[e.ID] == 0 {
+			return 0
+		}
+		return e.Amount - allocated[e.ID] - e.SumOpen()
 	}
+	other := b.listEntries(func(e *ledger.BankEntry) bool {
+		return sumOther(e) > 0 && e.Why != WhyReturned && e.Day >= month
+	})
+	for _, e := range other[max(len(other)-UnidentifiedMax, 0):] {
+		out.OtherBusiness = append(out.OtherBusiness, describeEntry(e.Share("", sumOther(e))))
+	}
+}
+
+// sumAllocatedByEntry returns how much of each entry pays or returns transfers.
+func (b *Book) sumAllocatedByEntry() map[string]money.Amount {
+	sums := map[string]money.Amount{}
+	for _, t := range b.Transfers {
+		for _, a := range t.Book.Allocations {
+			sums[a.Entry] += max(a.Amount, -a.Amount)
+		}
+	}
+	return sums
 }
 
 // balance is what a counterparty owes this region.

@@ -137,7 +137,8 @@ func TestMonthPaysEachTransferOnce(t *testing.T) {
 	withDebt(t, func(w *countrytest.Country, december string) {
 		settleJanuary(w, fuzhou, chengdu, 250_00)
 		m := &month{Country: w}
-		wantText(w, clearing.DescribeTotals(w.ReadStatement(fuzhou)), "To pay: ¥650.00. Paid: ¥0.00")
+		wantText(w, clearing.DescribeTotals(w.ReadStatement(fuzhou)), "。 To pay: ¥400.00. Paid: ¥0.00",
+			"other months. To pay: ¥250.00. Paid: ¥0.00")
 		wantText(w, w.TakeList(fuzhou).Total+" "+strconv.FormatBool(w.TakeList(fuzhou).Copy), "650.00 true")
 		shown := m.book(entry("1", stranger, 400_00, "财政拨款 "+december), entry("2", stranger, -650_00, "批量代付"),
 			entry("3", stranger, -5_00, "手续费 "+december), entry("4", stranger, -5_00, "手续费"))
@@ -157,7 +158,8 @@ func TestMonthPaysEachTransferOnce(t *testing.T) {
 		wantText(w, m.match(m.downloadAgain()).Facts, "nothing new", "5 were matched before")
 		wantOpen(w, fuzhou)
 		w.WantList(fuzhou, "")
-		wantText(w, clearing.DescribeTotals(w.ReadStatement(fuzhou)), "Paid: ¥650.00. Still to pay: ¥0.00")
+		wantText(w, clearing.DescribeTotals(w.ReadStatement(fuzhou)), "Paid: ¥400.00. Still to pay: ¥0.00",
+			"other months. To pay: ¥250.00. Paid: ¥250.00. Still to pay: ¥0.00")
 		w.WantAlarms(fuzhou, ledger.AlarmTransferLate) // Beijing has not matched December's transfer
 	})
 }

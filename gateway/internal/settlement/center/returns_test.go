@@ -147,13 +147,14 @@ func TestReturnsInAnyOrderMatchTheBank(t *testing.T) {
 	}
 }
 
-// TestUnnoticedReturnBecomesLate: the return has no reference, no member's account and not the payment's amount.
+// TestUnnoticedReturnBecomesLate: the return has no label, no reference, no member's account and not the
+// payment's amount.
 func TestUnnoticedReturnBecomesLate(t *testing.T) {
 	t.Parallel()
 	countrytest.WithTransfers(t, func(w *countrytest.Country, reference string) {
 		w.WantList(fuzhou, "400.00")
 		w.Must(w.Match(fuzhou, fuzhou, countrytest.NewEntry("1", beijing, -400_00, reference),
-			countrytest.NewEntry("2", "999999", 394_50, "退汇")))
+			countrytest.NewEntry("2", "999999", 394_50, "转账")))
 		w.Confirm(string(beijing), string(xiamen), w.FindTransfer(beijing, xiamen))
 		w.Confirm(string(xiamen), string(beijing), w.FindTransfer(xiamen, beijing))
 		w.ClearEverywhere()

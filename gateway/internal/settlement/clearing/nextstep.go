@@ -127,13 +127,26 @@ func FindNextStep(s *admin.Clearing) bilingual.Text {
 	return bilingual.Text{EN: next.en, ZH: next.zh}
 }
 
-// DescribeTotals says what this region owes and is owed for the statement's transfers, and how much of that has moved.
+// DescribeTotals says what this region owes and is owed for the statement's month, and how much of that has moved. The
+// unconfirmed transfers of other months have their own sums.
 func DescribeTotals(s *admin.Clearing) []bilingual.Text {
+	all := describeOwed(s.Region, listOwnTransfers(&admin.Clearing{Rounds: s.Rounds}))
+	earlier := describeOwed(s.Region, listOwnTransfers(&admin.Clearing{Unconfirmed: s.Unconfirmed}))
+	if len(all)+len(earlier) == 0 {
+		return []bilingual.Text{{EN: "This region has nothing to pay or collect.", ZH: "本统筹区没有应付或应收的划款。"}}
+	}
+	for _, sums := range earlier {
+		all = append(all, bilingual.Format("Unconfirmed transfers of other months. %s", "其他月份未确认的划款：%s", sums))
+	}
+	return all
+}
+
+func describeOwed(region string, transfers []admin.ClearingTransfer) []bilingual.Text {
 	var all []bilingual.Text
 	for _, incoming := range []bool{false, true} {
 		var owed, moved, left money.Amount
-		for _, x := range listOwnTransfers(s) {
-			if x.Incoming == incoming && x.State != admin.TransferStopped && x.Peer != s.Region {
+		for _, x := range transfers {
+			if x.Incoming == incoming && x.State != admin.TransferStopped && x.Peer != region {
 				amount, _ := money.Parse(x.Amount)
 				settled, _ := money.Parse(x.Settled) // a negative sum counts as nothing
 				owed += amount
@@ -148,9 +161,6 @@ func DescribeTotals(s *admin.Clearing) []bilingual.Text {
 		if owed > 0 {
 			all = append(all, bilingual.Format(en, zh, owed, moved, left))
 		}
-	}
-	if len(all) == 0 {
-		return []bilingual.Text{{EN: "This region has nothing to pay or collect.", ZH: "本统筹区没有应付或应收的划款。"}}
 	}
 	return all
 }
