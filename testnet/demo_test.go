@@ -111,6 +111,7 @@ func TestDemoInBrowser(t *testing.T) {
 	b.typeInto("reason", markup)
 	b.click("#refund-form .primary")
 	b.see(".refund", markup, "¥50.00", "已完成")
+	b.see(".kept", "退费后家庭共济实付", "¥250.00")
 	b.await(`!$("main img")`)
 	b.awaitMessages(".good[data-kind=refund_answer]", 1)
 	b.see("#phone .left", "¥250.00")

@@ -14,8 +14,10 @@ import (
 	"slices"
 	"strconv"
 
+	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/usage"
+	"gongji/internal/bilingual"
 	"gongji/testnet/poll"
 	"gongji/testnet/topology"
 )
@@ -174,7 +176,11 @@ func (f *Federation) callAdmin(ctx context.Context, region, path string, body, r
 		return err
 	}
 	if response.StatusCode >= http.StatusMultipleChoices {
-		return fmt.Errorf("%s: %s %s: %s", region, method, path, data)
+		var problem client.Problem
+		if json.Unmarshal(data, &problem) == nil && problem.Detail != "" {
+			return bilingual.Errorf("%s: %s", "%s：%s", region, bilingual.Text{EN: problem.Detail, ZH: problem.DetailZH})
+		}
+		return fmt.Errorf("%s: %s %s: %s", region, method, path, response.Status)
 	}
 	return json.Unmarshal(data, result)
 }

@@ -6,8 +6,13 @@ import { beijingDay, money, regionName, setup, t } from "./words.js";
 
 /** The center closes a month in the afternoon of the second day after its end. */
 const clearedBy = 3;
+/** A transfer is paid in the console, so the calendar reads a due one again. */
+const dueEvery = 3e3;
 
-/** @type {{ busy?: boolean, moved?: boolean, error?: unknown, day?: string, statements?: api.Clearing[] }} */
+/** @param {{ state: string }} transfer */
+const isPaid = (transfer) => ["paid", "confirmed"].includes(transfer.state);
+
+/** @type {{ busy?: boolean, moved?: boolean, error?: unknown, read?: number, day?: string, statements?: api.Clearing[] }} */
 const state = {};
 
 /** @type {(path: string, body?: object) => Promise<any>} */
@@ -20,10 +25,11 @@ async function call(path, body) {
 
 export const refresh = ui.oneAtATime(async () => {
   const day = beijingDay();
-  if (state.busy || state.day === day) return;
+  const isDue = state.statements?.some((s) => s.rounds?.some((r) => r.transfers?.some((x) => !isPaid(x))));
+  if (state.busy || (state.day === day && !(isDue && Date.now() - (state.read ?? 0) > dueEvery))) return;
   // The next refresh retries after a failure. The regions pane shows which region is unavailable.
   const statements = await call("clearing").catch(() => undefined);
-  if (statements) Object.assign(state, { statements, day });
+  if (statements) Object.assign(state, { statements, day, read: Date.now() });
 });
 
 async function advance() {
@@ -87,8 +93,8 @@ function drawStatements(statements) {
         {},
         t("全月应收应付轧差后，只需以下银行划款。", "After netting, these bank transfers settle the month."),
       ),
-      transfers.map(({ from, to, amount, state: status }) => {
-        const paid = ["paid", "confirmed"].includes(status);
+      transfers.map(({ from, to, amount, ...transfer }) => {
+        const paid = isPaid(transfer);
         const badge = h(`span.badge${paid ? ".good" : ".warn"}`, {}, paid ? t("已付款", "Paid") : t("待付款", "Due"));
         return ui.line([`${regionName(from)} → ${regionName(to)} `, badge], money(amount));
       }),

@@ -326,7 +326,7 @@ const resultOf = (bill) => bill.result?.result ?? "pending";
 
 /** @param {Bill} bill */
 function drawReceipt(bill) {
-  const { request, payment } = bill;
+  const { request, payment, result } = bill;
   const drawRefund = (/** @type {api.Refund} */ r) =>
     ui.line(
       [term("refund"), h("small", {}, r.reason === "reversal" ? t("冲正", "Reversal") : r.reason)],
@@ -345,6 +345,14 @@ function drawReceipt(bill) {
     ui.line(t("个人负担金额", "The patient owes"), money(request.amount), ".total"),
     drawSplit(bill),
     view.refunds?.map(drawRefund),
+    bill.call !== "reverse" &&
+      payment &&
+      toFen(payment.refunded) > 0 &&
+      ui.line(
+        t("退费后家庭共济实付", "Relatives pay after refunds"),
+        money(toYuan(toFen(result?.relatives_paid ?? payment.captured) - toFen(payment.refunded))),
+        ".total.kept",
+      ),
     h("small", { id: "explanation" }, explainResult(bill)),
     drawActions(bill),
   );
