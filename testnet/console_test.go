@@ -3,6 +3,7 @@
 package main_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -59,7 +60,8 @@ func TestConsoleInBrowser(t *testing.T) {
 
 	t.Log("a complaint takes two steps: open the page, send the form")
 	b.findPayment(child.IDNumber, "投诉 17", "已从共济人")
-	b.see(".case h2", "¥80.00 已扣款")
+	b.see(".case h2", "已支付 · 家庭共济支付 ¥80.00 · 应付现金 ¥0.00")
+	b.see(".case .money", "¥80.00 已扣款")
 	b.await(`getComputedStyle($(".case td:last-child")).textAlign == "right"`)
 	b.await(`(await import("./words.js")).formatMoney("-1659.50") == "-¥1,659.50"`)
 	b.see(".case .note", "未登记通知地址")
@@ -245,7 +247,9 @@ type night struct {
 	staff   string // the folder of their keys and sessions
 	session topology.Session
 	desk    topology.SessionNode // whose console is used
-	kill    map[string]func()
+	kill    map[string]func()    // by node, and "kafka"
+
+	brokerAddress string
 }
 
 func startNight(t *testing.T) *night {
@@ -253,14 +257,8 @@ func startNight(t *testing.T) *night {
 	plan := topology.Plan{BasePort: freeport.Base(t), LoadAccounts: 3}
 	n := &night{t: t, layout: topology.Layout{Dir: t.TempDir()}, staff: t.TempDir(), kill: map[string]func(){}}
 	must(t, topology.Make(n.layout.Dir, plan, time.Now()))
-	kafka := broker.New(broker.Config{Dir: n.layout.Broker(), Addr: plan.Brokers()[0], Topics: topology.Topics()})
-	var running sync.WaitGroup
-	t.Cleanup(running.Wait)
-	running.Go(func() {
-		if err := kafka.Run(t.Context()); err != nil {
-			t.Error(err)
-		}
-	})
+	n.brokerAddress = plan.Brokers()[0]
+	n.startBroker()
 	officers := n.writeOfficers()
 	n.session = topology.NewSession(plan, func(string) int { return 0 })
 	var all []topology.SessionNode
@@ -287,6 +285,22 @@ func startNight(t *testing.T) *night {
 	}
 	n.desk = findLeader(t, n.session, "110000")
 	return n
+}
+
+func (n *night) startBroker() {
+	kafka := broker.New(broker.Config{Dir: n.layout.Broker(), Addr: n.brokerAddress, Topics: topology.Topics()})
+	ctx, stop := context.WithCancel(n.t.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		if err := kafka.Run(ctx); err != nil {
+			n.t.Error(err)
+		}
+	})
+	n.kill["kafka"] = func() {
+		stop()
+		running.Wait()
+	}
+	n.t.Cleanup(n.kill["kafka"])
 }
 
 // writeOfficers enrolls the first security officers, and returns the path of their file.

@@ -60,7 +60,8 @@ func TestComplaintInBrowser(t *testing.T) {
 	b.see("main", "请填写理由")
 	b.await(`$("[name=reason]").value = "投诉 16"`)
 	b.click("main .primary")
-	b.see(".case h2", "¥80.00 未受理")
+	b.see(".case h2", "尚无最终结果")
+	b.see(".case .money", "¥80.00 未受理")
 	checkHeadlines(b)
 
 	t.Log("a mistyped number is explained")

@@ -156,6 +156,11 @@ func (c *clerk) wantList(total string, isCopy bool) {
 	c.await(`HTMLAnchorElement.prototype.click = function () { window.savedAs = this.download }`)
 	c.click("#instruct")
 	c.await(`$("#instruct:enabled")`)
+	c.await(`$("#instruct").dispatchEvent(new MouseEvent("click", {detail: 2})) && $("#instruct:enabled")`)
+	if isCopy {
+		c.await(`$("#copy") && savedAs == ""`)
+		c.click("#copy")
+	}
 	if total == "" {
 		c.see("#step-list", "未生成文件")
 		return
@@ -172,7 +177,7 @@ func TestBankStatementInBrowser(t *testing.T) {
 	const debit, credit, markup, bureau = "甲类", "贷", "<marquee>B4</marquee>", "7700000000000001"
 	c := startClerk(t)
 	january, february, payee := c.january.Reference, c.february.Reference, topology.BankAccount(c.january.Peer).Number
-	c.see("#step-review", "本区应付（2 笔）", "¥240.00", "下一步：请下载付款清单")
+	c.see("#step-review", "本区应付（1 笔）", "¥160.00", "其他月份应付（1 笔）", "¥80.00", "下一步：请下载付款清单，并按清单支付 ¥240.00")
 	c.await(`!$("main .empty") && !$("main").innerText.includes("往来余额")`)
 	c.takePictures("money-start")
 
@@ -180,9 +185,15 @@ func TestBankStatementInBrowser(t *testing.T) {
 	c.book(debit, "987654.32", "B1", payee, "异地就医清算")
 	c.uploadStatement(c.statement)
 	c.see("#step-upload", debit)
+	c.takePictures("money-question")
+	c.click("#wrong-file")
+	c.await(`!$("#answers") && !$("#statement").value`)
+	c.uploadStatement(c.statement)
+	c.see("#step-upload", debit)
 	c.await(`!![...document.querySelectorAll("#answers button")].find(e => /借|支出|debit/.test(e.innerText) && !e.click())`)
 	c.see("#step-upload", "已完成", "与清算无关 1 笔")
 	c.wantList("240.00", false)
+	c.refuseWrongFiles()
 	c.wantList("240.00", true)
 
 	t.Log("the finance bureau's funding is no return, and one entry pays two months")
@@ -191,7 +202,9 @@ func TestBankStatementInBrowser(t *testing.T) {
 	c.book(debit, "5.00", markup, bureau, "")
 	c.enterValue("[name=keep]", "input", "5")
 	c.uploadStatement(c.statement) // the browser remembers the answer
+	c.await(`$("#match:disabled") && $("#step-upload").innerText.includes("已提请复核")`)
 	c.approve("新增 3 笔")
+	c.await(`$("#match:enabled") && !$("#step-upload").innerText.includes("已提请复核")`)
 	c.await(`$(".decision") && !$("[aria-pressed=true], [data-act=assign]:enabled, marquee")`)
 	c.decide("B2", "other")
 	c.decide(markup, "other")
@@ -240,6 +253,27 @@ func TestBankStatementInBrowser(t *testing.T) {
 	c.click("#forget")
 	c.uploadStatement(c.statement)
 	c.await(`$("#answers")`)
+}
+
+// refuseWrongFiles uploads the list that was downloaded last, the page's export, and files that are no table.
+func (c *clerk) refuseWrongFiles() {
+	c.t.Helper()
+	uploadSaved := func() {
+		c.await(`(files => (files.items.add(new File([saved], "bank.xlsx")), $("#statement").files = files.files))` +
+			`(new DataTransfer())`)
+		c.click("#match")
+		c.await(`$("#step-upload .note.down")?.innerText.startsWith("这是网关导出的文件") && !$("#answers")`)
+	}
+	uploadOther := func(text string) {
+		c.uploadStatement(text)
+		c.await(`$("#step-upload .note.down")?.innerText.startsWith("这不是银行对账单：请选择") && !$("#answers")`)
+	}
+	uploadSaved()
+	c.takePictures("money-wrong-file")
+	uploadOther("")
+	c.click("#export")
+	uploadSaved()
+	uploadOther("%PDF-1.7")
 }
 
 // cancelAndUndo cancels both new orders and restores one. It then withdraws a confirmation by hand.

@@ -96,7 +96,7 @@ func TestManyPeersInBrowser(t *testing.T) {
 	}
 	b.await(`!$("[name=peer]").select()`)
 	b.do(chromedp.KeyEvent("3502"))
-	b.see("#peer-list", "空闲")
+	b.see("#peer-list", "350200")
 	b.click(`.province a[href$="350200"]`)
 	b.await(`$("#region-350200.good [data-act=pause]")`)
 

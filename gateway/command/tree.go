@@ -68,7 +68,7 @@ type commandLine struct {
 
 	Status  nodecmd.Status          `cmd:"" group:"operate" help:"Show the health of a running region."`
 	Watch   operate.Watch           `cmd:"" advanced:"" group:"operate" help:"Show live whether payments work."`
-	Console operate.Console         `cmd:"" group:"operate" help:"Print a link that opens the web console in your session."`
+	Console operate.Console         `cmd:"" group:"operate" help:"Show the web console in your session, until you press Ctrl+C."`
 	Payment operate.PaymentCommands `cmd:"" group:"operate" help:"Find payments, and list unfinished work."`
 	Holds   operate.HoldCommands    `cmd:"" group:"operate" help:"List and resolve holds that are in doubt."`
 	Refunds operate.RefundCommands  `cmd:"" advanced:"" group:"operate" help:"Retry unfinished refunds."`

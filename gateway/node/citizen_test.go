@@ -69,7 +69,11 @@ func checkNewestPayments(t *testing.T, n *nightShift, held string) {
 	n.post("officer.one", path, "x", admin.Search{List: "all"}, nil, http.StatusForbidden)
 	n.post("li", path, "", admin.Search{List: "all"}, nil, http.StatusBadRequest)
 	for _, in := range []admin.Search{
-		{List: "paid"}, {List: "all", Word: held}, {List: "all", Before: "p-1"}, {Word: held, Before: held},
+		{List: "paid"},
+		{List: "all", Word: held},
+		{List: "all", Before: "p-1"},
+		{Word: held, Before: "p-1"},
+		{Before: held},
 	} {
 		n.post("li", path, "x", in, nil, http.StatusBadRequest)
 	}

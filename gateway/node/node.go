@@ -327,7 +327,7 @@ func (n *Node) openExchange() error {
 		HadKeyTrouble: n.guard.hadTrouble, Core: n.deps.Core, Now: n.deps.Clock, Random: n.deps.Random,
 		Logger: n.deps.Logger, Metrics: metrics, Timing: n.deps.Settle, CoreCalls: n.cfg.Adapter.CountConnections(),
 		Audit: n.queueAudit, Archives: n.archiveFolder(), Tracer: n.telemetry.tracer, CheckCore: n.checkCore,
-		AuditRead: n.auditRead, DoubtCore: func() { n.generations.DoubtCore() },
+		AuditRead: n.auditRead, DoubtCore: func() { n.generations.DoubtCore() }, HasCoreFault: n.hasCoreFault,
 	})
 	return err
 }

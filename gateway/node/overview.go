@@ -3,7 +3,9 @@ package node
 // This file tells the overview what only the node knows.
 
 import (
+	"context"
 	"math"
+	"sync"
 
 	wire "gongji/gateway/client/admin"
 	"gongji/gateway/internal/cluster/backup"
@@ -47,7 +49,10 @@ func (n *Node) makeReport() overview.Report {
 	r.MissingKeys, r.Findings, r.Warnings = n.missingKeys(), n.admin.ListFindings(), n.listOtherWarnings()
 	unavailable := append(n.payments.ListUnavailable(), n.evidenceFaults.ListUnavailable()...)
 	r.LostArchives = unavailable[:min(len(unavailable), overview.LostArchivesMax)]
+	var probing sync.WaitGroup
+	probing.Go(func() { n.exchange.ProbePeers(context.Background()) })
 	r.Core = n.glanceAtCore()
+	probing.Wait()
 	r.NotReady, _ = n.service.Ready()
 	if n.practice { // it is ready for reads, but nobody can pay
 		r.NotReady = append(r.NotReady, generation.PracticeNotice)

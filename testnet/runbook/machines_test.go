@@ -13,6 +13,7 @@ import (
 	"net/rpc"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -73,7 +74,9 @@ func runAsGateway() {
 		p.Stdout = os.Stderr // the test controls the node over standard output
 	}
 	if err == nil {
-		err = p.Run(context.Background(), os.Args[1:])
+		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+		err = p.Run(ctx, os.Args[1:])
+		stop()
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "gateway:", err)
@@ -97,6 +100,8 @@ type machine struct {
 	name, dir string
 	isServer  bool
 	keyFlags  string // name its key module during a setup
+	// useConsole is what the person does while gateway console runs.
+	useConsole func(link string)
 
 	process *exec.Cmd
 	control *rpc.Client

@@ -18,7 +18,8 @@ func (s *story) followDay() {
 	s.open("day")
 	gao := s.sh.staff[operator]
 	s.do(step{on: gao, words: "gateway status", until: `(?m)^ok +link`})
-	s.do(step{on: gao, words: "gateway console"})
+	gao.useConsole = s.useConsole
+	s.do(step{on: gao, words: "gateway console", fill: []string{"console", "console --port 0"}})
 	payment := find(s.t, `p-310000-\w+`, s.do(step{on: gao, words: "payment find"}))
 
 	s.takePicture(gao, "day-payment", "find?payment="+payment, ".case")

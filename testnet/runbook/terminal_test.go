@@ -17,6 +17,7 @@ var (
 	loginPrompt       = regexp.MustCompile(`^(Login passphrase|登录口令).*: $`)
 	keyPrompt         = regexp.MustCompile(`^.{0,30}([Pp]assphrase|口令).{0,40}: $`)
 	fingerprintPrompt = regexp.MustCompile(`(, fingerprint|reads to you|, 指纹|读出的指纹): $`)
+	consoleLink       = regexp.MustCompile(`(http://127\S+#code=\S+)\s+.*Ctrl\+C`)
 	// hidden matches colors, a byte order mark, and a secret that was typed before the program had switched the echo off.
 	hidden = regexp.MustCompile(`\r|\x{feff}|\x1b\[[\d;]*m|` +
 		keyPassphrase + "|" + loginPassphrase + "|" + safePassphrase)
@@ -32,7 +33,7 @@ func (m *machine) converse(locale, script string, fingerprints []string) (string
 	c.Env = append(c.Env, personEnv+"=1", "LC_ALL=", "LANG="+locale, "PERL_BADLANG=0", "PAGER=")
 	keyboard, err := c.StdinPipe()
 	must(m.net.t, err)
-	screen := &terminal{keyboard: keyboard, fingerprints: fingerprints}
+	screen := &terminal{keyboard: keyboard, fingerprints: fingerprints, useConsole: m.useConsole}
 	c.Stdout, c.Stderr = screen, screen
 	err = c.Run()
 	out := hidden.ReplaceAllString(screen.shown.String(), "")
@@ -45,12 +46,19 @@ func (m *machine) converse(locale, script string, fingerprints []string) (string
 type terminal struct {
 	keyboard     io.Writer
 	fingerprints []string
+	useConsole   func(link string)
 	shown        strings.Builder
 }
 
 func (t *terminal) Write(text []byte) (int, error) {
 	t.shown.Write(text)
 	line := t.shown.String()[strings.LastIndex(t.shown.String(), "\n")+1:]
+	if link := consoleLink.FindStringSubmatch(t.shown.String()); link != nil && t.useConsole != nil {
+		t.useConsole(link[1])
+		t.useConsole = nil
+		_, err := io.WriteString(t.keyboard, "\x03") // Ctrl+C
+		return len(text), err
+	}
 	var answer string
 	switch {
 	case strings.HasSuffix(line, "[y/N] "):

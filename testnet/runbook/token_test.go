@@ -55,7 +55,7 @@ func (f *federation) changeOverToTokens() {
 	f.run(home, ownProfile+fill(f.t, use.command("enroll"), "https://bj1.example:18001", nodes[0].admin)+word+
 		" --ca "+f.path(trustedCAs)+" --key-passphrase-file wrap.txt")
 	f.byOfficers(add)
-	f.run(home, ownProfile+"cd ..; gateway console; gateway operators list", `"wu".*UKey`)
+	f.run(home, ownProfile+"cd ..; gateway console --print; gateway operators list", `"wu".*UKey`)
 	f.awaitOutput(operator, steps.command("gateway status"), "have no token.*chen, gao, he, lin, shen\n")
 	f.logIn(f.beijing, auditor)
 

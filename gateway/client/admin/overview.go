@@ -44,6 +44,8 @@ type Overview struct {
 	// Alarms counts the open money alarms. OldestAlarms lists the first 20 of them.
 	Alarms       int        `json:"alarms"`
 	OldestAlarms []WorkItem `json:"oldest_alarms,omitempty"`
+	// Requested has the paths of the first 100 approval requests that are waiting.
+	Requested []string `json:"requested,omitempty"`
 	// Sampled: not all payments were read for Traffic. HeldCut: not all holds were added up.
 	Sampled bool `json:"sampled"`
 	HeldCut bool `json:"held_cut"`

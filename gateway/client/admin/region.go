@@ -146,6 +146,8 @@ type Link struct {
 	Recovery *LinkRecovery `json:"reunion,omitempty"`
 	Closed   bool          `json:"closed,omitempty"` // for new payments: by directory, rules or a pause
 	Paused   bool          `json:"paused,omitempty"` // by this region's operators
+	// Obstacle is why the peer declines this region's bills, as it has told a recent probe. It is empty without one.
+	Obstacle string `json:"obstacle,omitempty"`
 	// Route is RouteInbox, or RouteNone while the directory gives one of the two regions no inbox.
 	Route string `json:"route,omitempty"`
 	Name  string `json:"name,omitempty"` // from the directory; only in Links
@@ -153,6 +155,30 @@ type Link struct {
 	Retired bool `json:"retired,omitempty"`
 	// ReachabilityUnknown says that Reachable and Heard mean nothing, because only the leader knows them; only in Status.
 	ReachabilityUnknown bool `json:"reachability_unknown,omitempty"`
+}
+
+// EvidenceLasts is how long a peer's response counts as evidence of its state.
+const EvidenceLasts = 30 * time.Second
+
+// Why a peer declines this region's bills.
+const (
+	ObstacleNone     = "none"
+	ObstacleUnstated = "unstated" // the peer has responded, but its release does not say
+	ObstacleStopped  = "stopped"  // it has stopped the link
+	ObstaclePaused   = "paused"
+	ObstacleClosed   = "closed" // by its directory or its rules
+	ObstacleRecovery = "recovery"
+	ObstacleDisk     = "disk"
+	ObstacleCore     = "core"
+)
+
+// StopsBills reports whether an obstacle is a known reason for declining bills.
+func StopsBills(obstacle string) bool {
+	switch obstacle {
+	case ObstacleStopped, ObstaclePaused, ObstacleClosed, ObstacleRecovery, ObstacleDisk, ObstacleCore:
+		return true
+	}
+	return false
 }
 
 // The routes of a Link.

@@ -36,7 +36,7 @@ type Words struct {
 
 // Search asks for payments: by Word, or by Institution and Day. Whatever else is given narrows it.
 type Search struct {
-	// Word is an identity number of a patient or payer, or the id of a bill, visit, payment, hold or refund.
+	// Word is an identity number of a patient or payer, or the id of a bill, visit, request, payment, hold or refund.
 	Word        string `json:"word,omitempty"`
 	Institution string `json:"institution,omitempty"`
 	Day         string `json:"day,omitempty"`    // on which the payment was made, in Beijing
@@ -45,9 +45,9 @@ type Search struct {
 	// peers. It is not a filter: payments that are known without querying it are returned too.
 	Region string `json:"region,omitempty"`
 	// List is "all" or a payment's status. It lists the newest payments that this region took or has a hold for, and
-	// excludes the fields above. Before is Findings.Next of the previous page.
+	// excludes the fields above.
 	List   string `json:"list,omitempty"`
-	Before string `json:"before,omitempty"`
+	Before string `json:"before,omitempty"` // Findings.Next of the previous page
 }
 
 // Findings are the payments that were found, newest first.
@@ -59,9 +59,35 @@ type Findings struct {
 	Stale    bool      `json:"stale"` // no leader answered: this node's own state, as it was at AsOf
 	// Invalid is set if nothing was found and Word looks like a mistyped identity number. It says what is wrong.
 	Invalid *Words `json:"invalid,omitempty"`
-	// Next continues a list, which has looked back to BackTo. Both are empty if there are no older payments.
+	// Next continues a search, or a list that has looked back to BackTo. It is empty if there are no older payments.
 	Next   string    `json:"next,omitempty"`
 	BackTo time.Time `json:"back_to,omitzero"`
+	// Requests are this region's requests with the bill or request ID that ended without a payment, newest first.
+	Requests []ClosedRequest `json:"requests,omitempty"`
+}
+
+// ClosedRequest is a request that was rejected or reversed before it became a payment. It names no person.
+type ClosedRequest struct {
+	Platform    string    `json:"platform"`
+	Created     time.Time `json:"created"`
+	Institution string    `json:"institution"`
+	BillID      string    `json:"bill_id"`
+	Result      Result    `json:"result"`
+}
+
+// ResultUnknown is the result of another region's payment, which only that region stores.
+const ResultUnknown = "unknown"
+
+// Result is what settle or reverse returns for a request, as far as it follows from the request's own records.
+type Result struct {
+	RequestID     string `json:"request_id,omitempty"`
+	Result        string `json:"result"` // that of client.BillResult, or ResultUnknown
+	Final         bool   `json:"final"`
+	RelativesPaid string `json:"relatives_paid,omitempty"`
+	CashDue       string `json:"cash_due,omitempty"`
+	Reason        string `json:"reason,omitempty"`
+	Title         Words  `json:"title"` // the result and its amounts
+	Message       Words  `json:"message"`
 }
 
 // Gap is a region whose part is missing.
@@ -86,6 +112,7 @@ const (
 // Case is one payment, put together from all regions that answered. Persons are masked.
 type Case struct {
 	PaymentID   string              `json:"payment_id"`
+	Result      Result              `json:"result"`
 	Origin      string              `json:"origin"` // the visit region
 	Status      string              `json:"status"` // as platforms see it; "unknown" without the origin's answer
 	Created     time.Time           `json:"created"`
@@ -138,7 +165,7 @@ type Payer struct {
 	Code     string              `json:"code,omitempty"` // why it gave less, or nothing
 }
 
-// Told is what the hospital's platform was told.
+// Told is the payment's status as the hospital's platform sees it, and what became of its notice.
 type Told struct {
 	Platform string `json:"platform"`
 	// Notice is what became of the notice of the present status: taken, waiting, failing, no_address or unknown.

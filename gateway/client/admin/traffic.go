@@ -81,6 +81,8 @@ type PeerTotals struct {
 	Movements int    `json:"movements"` // captures and refunds, including corrections of earlier days
 	Paid      string `json:"paid"`
 	Refunded  string `json:"refunded"`
+	// EarlierDays is today's captures less today's refunds that belong to the payments of earlier days.
+	EarlierDays string `json:"earlier_days"`
 }
 
 // PeerTraffic is today's traffic with one peer.

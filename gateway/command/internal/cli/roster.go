@@ -161,7 +161,7 @@ func (t *route) checkNode(ctx context.Context, at Remote) error {
 func (p *Program) matchProfile(ctx context.Context, r *Remote, logsIn bool) Connection {
 	alone := *r
 	alone.CA, alone.Session = cmp.Or(r.CA, p.Getenv(EnvCA)), cmp.Or(r.Session, p.Getenv(EnvSession))
-	hasSession, needsCA := logsIn || alone.Session != "" || alone.readToken() != "", isHTTPS(r.Admin) && alone.CA == ""
+	hasSession, needsCA := logsIn || alone.Session != "" || alone.ReadToken() != "", isHTTPS(r.Admin) && alone.CA == ""
 	name, isSet := p.lookupEnv(EnvProfile)
 	if r.Admin == "" || isSet && name == "" || hasSession && !needsCA {
 		return Connection{}

@@ -175,7 +175,7 @@ func (c Call) isRepeatable() bool {
 func (r Remote) tryCall(ctx context.Context, c Call) attempt {
 	var connected atomic.Bool
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
-	response, err := r.sendRequest(httptrace.WithClientTrace(ctx, trace), c, r.readToken())
+	response, err := r.sendRequest(httptrace.WithClientTrace(ctx, trace), c, r.ReadToken())
 	a := attempt{response: response, err: err}
 	switch {
 	case errors.Is(err, ErrUsage):

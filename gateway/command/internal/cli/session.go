@@ -30,7 +30,8 @@ func (r Remote) TokenFile() (string, error) {
 	return filepath.Join(dir, "gongji", "session-"+hex.EncodeToString(name[:8])), nil
 }
 
-func (r Remote) readToken() string {
+// ReadToken returns the token of the session, or "" if there is none.
+func (r Remote) ReadToken() string {
 	path, err := r.TokenFile()
 	if err != nil {
 		return ""

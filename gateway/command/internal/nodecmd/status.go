@@ -340,6 +340,12 @@ func (s *statusPrinter) judgeLink(l admin.Link) finding.Finding {
 	case !l.Reachable:
 		return finding.Warn("unreachable", "无法连通").Show(seen).
 			Fix("Run gateway kafka check. If it passes, contact that region.", "请执行 gateway kafka check；如正常，请联系对方。")
+	case s.best.Now.Sub(l.Heard) > admin.EvidenceLasts:
+		return finding.Warn("not checked recently", "近期未检测").Show(seen).
+			Fix("Run gateway status again, or keep gateway watch open.", "请再次执行 gateway status，或保持 gateway watch 运行。")
+	case admin.StopsBills(l.Obstacle):
+		return finding.Warn("reachable, but it declines bills", "连通，但对方拒绝支付").Show(seen+", "+l.Obstacle).
+			Fix("Contact that region.", "请联系对方。")
 	}
 	return finding.Pass("reachable", "连通").Show(seen)
 }

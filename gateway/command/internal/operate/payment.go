@@ -30,12 +30,13 @@ type PaymentCommands struct {
 type paymentFind struct {
 	cli.RemoteAct
 
-	Word string `arg:"" optional:"" help:"Identity number, or ID of a bill, visit, payment, hold or refund. - prompts."`
+	Word string `arg:"" optional:"" help:"Identity number, or any ID, such as that of a bill or request. - prompts."`
 
 	Institution string `placeholder:"CODE" help:"Filter by institution. With --day, no search term is needed."`
 	Day         string `placeholder:"YYYY-MM-DD" help:"Filter by the day of creation."`
 	Amount      string `placeholder:"YUAN" help:"Filter by amount."`
 	Region      string `placeholder:"CODE" help:"Visit region to query, or the two digits of its province."`
+	Before      string `placeholder:"PAYMENT" help:"Show the page that follows this payment."`
 }
 
 // Run prints the payments, newest first.
@@ -51,7 +52,9 @@ func (f *paymentFind) Run(ctx context.Context, p *cli.Program) error {
 	}
 	found, err := cli.FetchAnswer[admin.Findings](ctx, p, f.Remote.WithReason(f.Reason), http.MethodPost,
 		"/admin/v1/payments/search",
-		admin.Search{Word: f.Word, Institution: f.Institution, Day: f.Day, Amount: f.Amount, Region: f.Region})
+		admin.Search{
+			Word: f.Word, Institution: f.Institution, Day: f.Day, Amount: f.Amount, Region: f.Region, Before: f.Before,
+		})
 	if err != nil {
 		return err
 	}
@@ -102,7 +105,7 @@ func unmaskCase(c *admin.Case, persons []admin.Person) {
 func printFindings(p *cli.Program, o cli.OutputFlag, found *admin.Findings, node string) error {
 	var verdict error
 	switch {
-	case len(found.Payments) > 0:
+	case len(found.Payments)+len(found.Requests) > 0:
 	case found.Invalid != nil && len(found.Missing) == 0 && !found.Stale:
 		verdict = cli.RefuseWith("%s", "%s", bilingual.Text{EN: found.Invalid.EN, ZH: found.Invalid.ZH})
 	case len(found.Missing) > 0 || found.Stale:
@@ -118,6 +121,9 @@ func printFindings(p *cli.Program, o cli.OutputFlag, found *admin.Findings, node
 	for i := range found.Payments {
 		b.WriteString(formatCase(p.Out, &found.Payments[i], node) + "\n")
 	}
+	for i := range found.Requests {
+		b.WriteString(formatRequest(p.Out, &found.Requests[i]) + "\n")
+	}
 	notes := noteStale(p.Out, found.Stale, found.AsOf)
 	if found.Invalid != nil && errors.Is(verdict, cli.ErrDoubtful) {
 		notes = append(notes, []string{"!", p.Out.SayBoth(*found.Invalid)})
@@ -125,7 +131,9 @@ func printFindings(p *cli.Program, o cli.OutputFlag, found *admin.Findings, node
 	for _, g := range found.Missing {
 		notes = append(notes, []string{"!", p.Out.SayBoth(g.Why)})
 	}
-	if found.More {
+	if found.Next != "" {
+		notes = append(notes, []string{"!", p.Out.Text("查看更早的支付请加 / for older payments, add") + " --before " + found.Next})
+	} else if found.More {
 		notes = append(notes,
 			[]string{"!", p.Out.Text("仅显示最新的支付，请用 --day 缩小范围 / only the newest are shown: filter with --day")})
 	}
@@ -188,6 +196,21 @@ func listTrailRows(v cli.Voice, t *admin.Trail) [][]string {
 	return rows
 }
 
+func listResultRows(v cli.Voice, r *admin.Result) [][]string {
+	if r.Result == "" { // a node of 0.6.0 has responded
+		return nil
+	}
+	return append(v.SayRows(v.Text("结果 result"), r.Title.EN, r.Title.ZH), v.SayRows("", r.Message.EN, r.Message.ZH)...)
+}
+
+func formatRequest(v cli.Voice, r *admin.ClosedRequest) string {
+	return cli.FormatTable(append(listResultRows(v, &r.Result),
+		[]string{v.Text("请求 request"), r.Result.RequestID + " (" + r.Platform + ")  " + cli.BeijingTime(r.Created)},
+		[]string{v.Text("单据 bill"), r.BillID + " (" + r.Institution + ")"},
+		[]string{v.Text("资金 money"), v.Text("该请求未形成支付，未扣款。 / The request created no payment, so no account was debited.")},
+	))
+}
+
 func formatCase(v cli.Voice, c *admin.Case, node string) string {
 	rows := [][]string{
 		{v.Text("支付 payment"), fmt.Sprintf("%s  %s  ¥%s  %s", c.PaymentID, c.Status, c.Amount, cli.BeijingTime(c.Created))},
@@ -200,7 +223,7 @@ func formatCase(v cli.Voice, c *admin.Case, node string) string {
 				x.Person.Name, x.Person.IDNumber, x.Person.Region, x.HoldID, cmp.Or(x.AtOrigin, "?"), cmp.Or(x.AtHome, "?"),
 				x.Code))})
 	}
-	rows = slices.Concat(rows, v.SayRows(v.Text("资金 money"), c.Summary.EN, c.Summary.ZH),
+	rows = slices.Concat(listResultRows(v, &c.Result), rows, v.SayRows(v.Text("资金 money"), c.Summary.EN, c.Summary.ZH),
 		v.SayRows(v.Text("医院 hospital"), c.Told.Words.EN, c.Told.Words.ZH))
 	if c.Next == nil {
 		rows = append(rows, []string{v.Text("下一步 next"), v.Text("无已知待办 / no known action is needed")})

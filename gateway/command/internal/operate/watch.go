@@ -1,6 +1,6 @@
 package operate
 
-// This file has the commands gateway console and gateway watch.
+// This file has the command gateway watch.
 
 import (
 	"bufio"
@@ -27,24 +27,6 @@ const (
 	watchNameColumns = 10
 	clearScreen      = "\x1b[H\x1b[2J"
 )
-
-// Console is the command gateway console.
-type Console struct{ cli.RemoteFlags }
-
-// Run prints the address. It starts no browser, since other users of the machine can read a process's arguments.
-func (c *Console) Run(ctx context.Context, p *cli.Program) error {
-	got, err := cli.FetchAnswer[admin.ConsoleCode](ctx, p, c.Remote, http.MethodPost, "/admin/v1/console/codes", nil)
-	if err != nil {
-		return err
-	}
-	address := strings.TrimSuffix(c.Remote.Address(), "/") + "/console/"
-	if got.Code != "" {
-		address += "#code=" + got.Code
-		p.Warn("请在一分钟内用浏览器打开；仅可使用一次，勿转发。 / " +
-			"Open this link in a browser within a minute. It works once. Do not share it.\n")
-	}
-	return p.Print("%s\n", cli.DropControls(address))
-}
 
 // Watch is the command gateway watch.
 type Watch struct {

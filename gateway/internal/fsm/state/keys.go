@@ -1,6 +1,9 @@
 package state
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"strings"
+)
 
 // The letters of the state's keys, in one list so that none is used twice. A key is a letter, then the id. Ids of
 // variable length stand behind their length wherever something follows them, so that no id can reach into another's
@@ -21,6 +24,7 @@ const (
 	KeyByBill        = 'i' // bill id, time and payment id → nothing, unless the BillRecord names the payment
 	KeyByVisit       = 'v' // visit id, time and payment id → nothing
 	KeyRequest       = 'r' // platform, request id → RequestRecord
+	KeyClosedByBill  = '?' // bill id, platform, request id → nothing: the request was closed without a payment
 	KeyHold          = 'h' // hold id → HoldRecord
 	KeyLimitUse      = 'u' // what is used of a limit → UseRecord
 	KeyCall          = 'c' // hold or grant id, or key of a return → nothing: a call to the core is under way
@@ -113,6 +117,12 @@ func Key(prefix byte, key string) []byte {
 
 // KeyOf is Key for a key of several parts, or for its beginning.
 func KeyOf(prefix byte, parts ...string) []byte { return Key(prefix, JoinKey(parts...)) }
+
+// ClosedByBillKey is the key under which a request that was closed without a payment is found by its bill, from
+// format 17 on. request is the key of its record, without the letter.
+func ClosedByBillKey(bill, request string) []byte {
+	return Key(KeyClosedByBill, JoinKey(strings.TrimSpace(bill))+request)
+}
 
 // JoinKey is a key of parts, each behind its length in two bytes.
 func JoinKey(parts ...string) string {

@@ -12,10 +12,12 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/bankfile"
 	"gongji/gateway/internal/formats/mapping"
 	"gongji/gateway/internal/formats/spreadsheet"
@@ -47,6 +49,10 @@ func (s *Server) instructTransfers(_ http.ResponseWriter, q *http.Request) (any,
 	list, c, err := s.Exchange.Clearer().Bank().PlanList(ctx)
 	if err != nil || len(list.Payments) == 0 {
 		return list, refuseClearing(err)
+	}
+	if list.Copy && q.URL.Query().Get("only_new") == "true" {
+		list.Payments, list.Total, list.Warnings = nil, money.Amount(0).String(), nil
+		return list, nil
 	}
 	if write != nil {
 		var file bytes.Buffer
@@ -160,7 +166,10 @@ func parseStatement(ctx context.Context, in *admin.StatementUpload) (bankfile.St
 func listFileProblems(err error) []admin.FieldProblem {
 	rows, ok := errors.AsType[*bankfile.RowsError](err)
 	if !ok {
-		return []admin.FieldProblem{{Field: "file", Reason: err.Error(), ReasonZH: err.Error()}}
+		text, prefix := bilingual.Describe(err), spreadsheet.ErrFile.Error()+": "
+		return []admin.FieldProblem{{
+			Field: "file", Reason: strings.TrimPrefix(text.EN, prefix), ReasonZH: strings.TrimPrefix(text.ZH, prefix),
+		}}
 	}
 	var all []admin.FieldProblem
 	for _, e := range rows.Rows[:min(len(rows.Rows), rowErrorsMax)] {

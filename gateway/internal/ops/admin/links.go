@@ -45,7 +45,7 @@ func (s *Server) addReachability(q *http.Request, out *admin.Status) {
 		at := slices.IndexFunc(known.Links, func(l admin.Link) bool { return l.Region == own.Region })
 		own.ReachabilityUnknown = at < 0 || !known.FromLeader
 		if !own.ReachabilityUnknown {
-			own.Reachable, own.Heard = known.Links[at].Reachable, known.Links[at].Heard
+			own.Reachable, own.Heard, own.Obstacle = known.Links[at].Reachable, known.Links[at].Heard, known.Links[at].Obstacle
 		}
 	}
 }

@@ -34,7 +34,12 @@ const (
 )
 
 func parseSearch(in admin.Search) (*wirepb.Search, error) {
-	ask := &wirepb.Search{Word: strings.TrimSpace(in.Word), Institution: strings.TrimSpace(in.Institution), Day: in.Day}
+	ask := &wirepb.Search{
+		Word: strings.TrimSpace(in.Word), Institution: strings.TrimSpace(in.Institution), Day: in.Day, Before: in.Before,
+	}
+	if !search.IsList(search.ListAll, in.Before) {
+		return nil, refuseInvalid("Set before to next of the previous page.", "before 应为上一页的 next。")
+	}
 	if ask.GetWord() == "" && (ask.GetInstitution() == "" || in.Day == "") || len(in.Word) > search.WordMax {
 		return nil, refuseInvalid(
 			"Specify an identity number, or the ID of a bill, visit, payment, hold or refund. You can also specify an "+
@@ -84,7 +89,7 @@ func (s *Server) parseVisitRegion(text string) (string, error) {
 
 // findPayments searches on this node.
 func (s *Server) findPayments(ctx context.Context, in admin.Search) (admin.Findings, error) {
-	if in.List != "" || in.Before != "" {
+	if in.List != "" {
 		return s.listNewest(ctx, in)
 	}
 	ask, err := parseSearch(in)
@@ -160,10 +165,26 @@ func (s *Server) completeFindings(found *admin.Findings) ([]auditlog.Attr, error
 	for i := range found.Payments {
 		ids[i] = found.Payments[i].PaymentID
 	}
-	return search.ListInAudit(ids), s.Log.ReadStale(func(r consensus.Reader) error {
+	return append(search.ListInAudit(ids), nameBill(found)...), s.Log.ReadStale(func(r consensus.Reader) error {
 		v := s.Ledger.View(r)
 		return errors.Join(s.newJudge().AddAlarms(v, found.Payments), s.nameInstitutions(v, found.Payments))
 	})
+}
+
+// nameBill lets auditors find a read by its bill, if everything that was found belongs to one. It also names
+// the bills of closed requests, which have no payment IDs.
+func nameBill(found *admin.Findings) []auditlog.Attr {
+	var bills []string
+	for i := range found.Payments {
+		bills = append(bills, found.Payments[i].BillID)
+	}
+	for i := range found.Requests {
+		bills = append(bills, found.Requests[i].BillID)
+	}
+	if bills = slices.Compact(bills); len(found.Requests) == 0 && (len(bills) != 1 || bills[0] == "") {
+		return nil
+	}
+	return []auditlog.Attr{access.Attr("bill", maskNumbers(strings.Join(bills, " ")))}
 }
 
 // nameSearch masks every word but the gateway's own ids: it may be a mistyped number, or a name.

@@ -343,6 +343,9 @@ func (s *Server) showStatus(_ http.ResponseWriter, q *http.Request) (any, error)
 }
 
 func (s *Server) describeStatus(ctx context.Context, thorough bool) (admin.Status, error) {
+	if thorough {
+		s.Exchange.ProbePeers(ctx)
+	}
 	links, err := s.describeLinks()
 	if err != nil && !errors.Is(err, consensus.ErrNoLeader) { // A node has no state while its cluster is forming.
 		return admin.Status{}, err

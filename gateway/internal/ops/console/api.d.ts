@@ -107,6 +107,7 @@ declare namespace api {
   }
   interface Case {
     payment_id: string;
+    result: Result;
     origin: string;
     status: string;
     created: string;
@@ -294,6 +295,13 @@ declare namespace api {
     listable?: string;
     copied?: boolean;
   }
+  interface ClosedRequest {
+    platform: string;
+    created: string;
+    institution: string;
+    bill_id: string;
+    result: Result;
+  }
   interface Contact {
     region: string;
     name: string;
@@ -379,6 +387,7 @@ declare namespace api {
     invalid?: Words | null;
     next?: string;
     back_to?: string;
+    requests?: ClosedRequest[];
   }
   interface Gap {
     region: string;
@@ -516,6 +525,7 @@ declare namespace api {
     overdue: number;
     alarms: number;
     oldest_alarms?: WorkItem[];
+    requested?: string[];
     sampled: boolean;
     held_cut: boolean;
     recovery?: RecoveryState | null;
@@ -548,6 +558,7 @@ declare namespace api {
     movements: number;
     paid: string;
     refunded: string;
+    earlier_days: string;
   }
   interface PeerTraffic {
     region: string;
@@ -619,6 +630,16 @@ declare namespace api {
     what: Words;
     regions?: string[];
     commands?: string[];
+  }
+  interface Result {
+    request_id?: string;
+    result: string;
+    final: boolean;
+    relatives_paid?: string;
+    cash_due?: string;
+    reason?: string;
+    title: Words;
+    message: Words;
   }
   interface Step {
     owner: string;

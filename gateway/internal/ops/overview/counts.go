@@ -22,22 +22,24 @@ import (
 )
 
 const (
-	slotLength  = 5 * time.Minute
-	slotsShown  = 36
-	slotsOfHour = 12
-	alarmsShown = 20
-	heldMax     = 20_000 // open payments and holds that are added up
+	slotLength    = 5 * time.Minute
+	slotsShown    = 36
+	slotsOfHour   = 12
+	alarmsShown   = 20
+	requestsShown = 100
+	heldMax       = 20_000 // open payments and holds that are added up
 )
 
 // slot has the payments of slotLength, by the payer's region.
 type slot struct {
 	answers  map[string]mean
 	declines map[string]map[code.Code]int
+	newest   map[string]Response
 	minutes  uint8 // has the minuteBit of each final minute that was added
 }
 
 func newSlot() *slot {
-	return &slot{answers: map[string]mean{}, declines: map[string]map[code.Code]int{}}
+	return &slot{answers: map[string]mean{}, declines: map[string]map[code.Code]int{}, newest: map[string]Response{}}
 }
 
 func minuteBit(at time.Time) uint8 { return 1 << (at.Sub(at.Truncate(slotLength)) / time.Minute) }
@@ -52,6 +54,9 @@ func (s *slot) add(o *slot) {
 	}
 	for region, m := range o.answers {
 		s.answers[region] = s.answers[region].add(m)
+	}
+	for region, r := range o.newest {
+		s.noteResponse(region, r)
 	}
 	for region, declines := range o.declines {
 		for why, n := range declines {
@@ -83,8 +88,10 @@ func (w *Watch) countState(now time.Time) Counts {
 }
 
 func (w *Watch) countWork(v ledger.View, now time.Time, c *Counts) error {
-	countAct := func(*access.ActRecord) (admin.Words, *admin.ActSummary) {
-		c.Acts++
+	countAct := func(a *access.ActRecord) (admin.Words, *admin.ActSummary) {
+		if c.Acts++; c.Acts <= requestsShown {
+			c.Requested = append(c.Requested, a.Act.Target)
+		}
 		return admin.Words{}, nil
 	}
 	work, err := search.Judge{Self: w.Config.Region, Now: now}.ListWork(v, true, countAct)
@@ -143,12 +150,13 @@ func (h *history) countPeers(c *Counts) {
 	}
 	empty := newSlot()
 	find := func(at time.Time) *slot { return cmp.Or(slots[at.Truncate(slotLength).Unix()], empty) }
-	c.Traffic, c.CoreAway = map[string]admin.Traffic{}, map[string]bool{}
+	recent := newSlot()
+	recent.add(find(h.now.Add(-slotLength)))
+	recent.add(find(h.now))
+	c.Traffic, c.Newest = map[string]admin.Traffic{}, recent.newest
 	c.Sampled, c.Err = h.behind, cmp.Or(c.Err, h.err)
 	for region := range regions {
 		c.Traffic[region] = sumSlots(find, region, h.firstSlot())
-		const code = code.CoreUnavailable
-		c.CoreAway[region] = find(h.now).declines[region][code]+find(h.now.Add(-slotLength)).declines[region][code] > 0
 	}
 }
 

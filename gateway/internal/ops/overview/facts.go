@@ -75,12 +75,13 @@ type Signs struct {
 type Counts struct {
 	Err                error // why the state could not be read
 	Open, Overdue      int
-	Acts               int // that wait for a second person
-	Alarms             int // that are open
+	Acts               int      // that wait for a second person
+	Requested          []string // the paths of the first of them
+	Alarms             int      // that are open
 	OldestAlarms       []admin.WorkItem
 	HeldHere, HeldAway map[string]money.Amount
 	Traffic            map[string]admin.Traffic
-	CoreAway           map[string]bool // it has declined for want of its core system in the last two slots
+	Newest             map[string]Response // of the last two slots
 	Sampled, HeldCut   bool
 }
 

@@ -12,17 +12,10 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/cluster/clockcheck"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/province"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/search"
-)
-
-// A neighbour is slow from slowMS on, if that is slowFactor times last week's.
-const (
-	slowMS     = 1000
-	slowFactor = 3
 )
 
 // Where a fault lies.
@@ -50,7 +43,7 @@ func Judge(f *Facts) admin.Overview {
 	j := &judge{Facts: f, affected: map[string][]string{}, out: admin.Overview{
 		Region: string(f.InForce.Self), Node: f.Node, At: f.Now, Open: f.Counts.Open, Overdue: f.Counts.Overdue,
 		Sampled: f.Counts.Sampled, HeldCut: f.Counts.HeldCut, Alarms: f.Counts.Alarms, OldestAlarms: f.Counts.OldestAlarms,
-		Troubles: []admin.Trouble{}, Neighbours: []admin.Neighbour{}, Ends: []admin.End{},
+		Troubles: []admin.Trouble{}, Neighbours: []admin.Neighbour{}, Ends: []admin.End{}, Requested: f.Counts.Requested,
 	}}
 	j.findLeader()
 	j.out.Recovery = search.DescribeHistory(f.InForce.History, f.InForce.Self)
@@ -206,7 +199,7 @@ func (j *judge) addNeighbour(l admin.Link) {
 }
 
 func (j *judge) judgeLink(n *admin.Neighbour, l admin.Link) (admin.Judgement, string) {
-	switch here, t := j.out.Pay, n.Traffic; {
+	switch here := j.out.Pay; {
 	case j.InForce.History.InRecovery(): // every link is stopped, and for that one reason
 		return here, faultUs
 	case l.Stopped != "" && slices.Contains(j.InForce.History.Unsettled, federation.Region(l.Region)):
@@ -226,12 +219,8 @@ func (j *judge) judgeLink(n *admin.Neighbour, l admin.Link) (admin.Judgement, st
 	case here.Level == admin.LevelDown: // without our core system their payers may still pay here
 		here.Level = admin.LevelWarn
 		return here, faultUs
-	case j.Counts.CoreAway[n.Region]:
-		return j.reportPeer("peer_core", n, string(code.CoreUnavailable), time.Time{}), faultThem
-	case t.AnswerMS >= max(slowMS, slowFactor*t.LastWeekMS):
-		return j.reportPeer("peer_slow", n, strconv.FormatInt(t.AnswerMS, 10)+" ms", time.Time{}), faultUnclear
 	}
-	return j.out.Pay, ""
+	return j.judgeResponses(n, l)
 }
 
 // judgeSilence says why a neighbour is not heard. The fault is theirs only if the peer that was heard last is still

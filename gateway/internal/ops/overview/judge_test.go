@@ -25,7 +25,8 @@ func makeFacts(d *federation.Directory) *overview.Facts {
 		f.Members = append(f.Members, overview.Member{Member: admin.Member{ID: id, Voter: true}, Report: &overview.Report{
 			Leads: leads, Leader: "a", Log: consensus.Status{ID: id}, Backup: &admin.Backup{StateAt: now},
 			Core: admin.Core{State: admin.CoreAnswers}, Links: []admin.Link{
-				{Region: "310000", Reachable: leads, Heard: now}, {Region: "350100", Reachable: leads, Heard: now},
+				{Region: "310000", Reachable: leads, Heard: now, Obstacle: admin.ObstacleNone},
+				{Region: "350100", Reachable: leads, Heard: now, Obstacle: admin.ObstacleUnstated},
 			},
 		}})
 	}
@@ -70,6 +71,25 @@ func TestJudge(t *testing.T) {
 		},
 		"good warn/unclear good peer_slow": func() {
 			f.Counts.Traffic = map[string]admin.Traffic{"310000": {AnswerMS: 1500, LastWeekMS: 90}}
+			f.Counts.Newest = map[string]overview.Response{"310000": {At: f.Now, TookMS: 1500}}
+		},
+		"good unknown/ good":                  func() { a.Links[0].Obstacle = "" },
+		"good down/them good peer_paused":     func() { a.Links[0].Obstacle = admin.ObstaclePaused },
+		"good down/them good peer_recovering": func() { a.Links[0].Obstacle = admin.ObstacleRecovery },
+		"good down/them good peer_closed": func() { // a peer of 0.6.0 names no obstacle, so its last decline counts
+			f.Counts.Newest = map[string]overview.Response{"350100": {At: f.Now.Add(-time.Minute), Obstacle: "closed"}}
+		},
+		"good warn/them good peer_late": func() {
+			f.Counts.Newest = map[string]overview.Response{"310000": {At: f.Now, Obstacle: "timeout"}}
+		},
+		"good warn/them good peer_core": func() { // a new decline outranks a good probe
+			a.Links[0].Obstacle = admin.ObstacleNone
+			f.Counts.Newest = map[string]overview.Response{"310000": {At: f.Now, Obstacle: admin.ObstacleCore}}
+		},
+		"good good/ good acts": func() { // an older one does not, and an hour's mean alone is not slow
+			a.Links[0].Obstacle, f.Counts.Acts = admin.ObstacleNone, 1
+			f.Counts.Traffic = map[string]admin.Traffic{"310000": {AnswerMS: 1500}}
+			f.Counts.Newest = map[string]overview.Response{"310000": {At: f.Now.Add(-time.Minute), Obstacle: "core"}}
 		},
 		"unknown unknown/ down node_away leader_silent": func() { f.Members[0].Report = nil },
 		"down down/us down no_leader node_away node_away": func() { //nolint:dupword // two nodes are

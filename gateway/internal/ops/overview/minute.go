@@ -186,10 +186,7 @@ func (g *reading) addPayment(p *ledger.PaymentRecord) {
 		first = payment.State(p.StateChanges[i].State)
 		took := p.StateChanges[i].At.Sub(p.Created)
 		g.minute.latency.observe(took)
-		if len(p.Legs) == 1 && took > 0 { // with several payers, the record does not say who took how long
-			region := p.Legs[0].Region
-			g.slot.answers[region] = g.slot.answers[region].add(mean{max(took.Milliseconds(), 1), 1})
-		}
+		g.slot.addResponses(p, took)
 	}
 	switch why := findReason(p, first); why.outcome {
 	case admin.OutcomeFailed:

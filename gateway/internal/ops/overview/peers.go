@@ -19,11 +19,17 @@ const (
 
 // groupTitles are the titles of the troubles that each peer can have, for a number of peers.
 var groupTitles = map[string]admin.Words{
-	"link_stopped": say("The links with {} peers have stopped", "与 {} 个统筹区的链路已停止"),
-	"peer_away":    say("{} peers are not responding", "{} 个统筹区无响应"),
-	"pair_paused":  say("Payments with {} peers are paused", "与 {} 个统筹区的互通已暂停"),
-	"peer_core":    say("The core systems of {} peers have failed", "{} 个统筹区的核心系统出现故障"),
-	"peer_slow":    say("{} peers are responding slowly", "{} 个统筹区响应缓慢"),
+	"link_stopped":    say("The links with {} peers have stopped", "与 {} 个统筹区的链路已停止"),
+	"peer_away":       say("{} peers are not responding", "{} 个统筹区无响应"),
+	"pair_paused":     say("Payments with {} peers are paused", "与 {} 个统筹区的互通已暂停"),
+	"peer_paused":     say("{} peers have paused payments with this region", "{} 个统筹区已暂停与本区的互通"),
+	"peer_recovering": say("{} peers are recovering after a restore", "{} 个统筹区正在进行灾后恢复"),
+	"peer_closed":     say("{} peers have paused or closed payments with this region", "{} 个统筹区已暂停或关闭与本区的互通"),
+	"peer_stopped":    say("{} peers have stopped their links with this region", "{} 个统筹区已停止与本区的链路"),
+	"peer_late":       say("{} peers did not place the last hold in time", "{} 个统筹区未及时响应最近的冻结请求"),
+	"peer_disk":       say("The disks of {} peers are full", "{} 个统筹区的网关磁盘已满"),
+	"peer_core":       say("The core systems of {} peers have failed", "{} 个统筹区的核心系统出现故障"),
+	"peer_slow":       say("{} peers are responding slowly", "{} 个统筹区响应缓慢"),
 }
 
 // reportPeer reports a trouble of one peer.

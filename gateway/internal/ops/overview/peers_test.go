@@ -15,7 +15,8 @@ import (
 	"gongji/gateway/trust"
 )
 
-// TestManyPeers: idle peers are healthy, and the same trouble of many peers is reported once.
+// TestManyPeers: peers are healthy only once they have responded, and the same trouble of many peers is
+// reported once.
 func TestManyPeers(t *testing.T) {
 	t.Parallel()
 	codes := []federation.Region{"110000"}
@@ -34,7 +35,12 @@ func TestManyPeers(t *testing.T) {
 		}
 	}
 	for want, cause := range map[string]func(){
-		"good/":                                     func() {},
+		"unknown/": func() {},
+		"good/": func() {
+			for i := range links {
+				links[i].Obstacle = admin.ObstacleNone
+			}
+		},
 		"down/unclear 440100 is not responding":     func() { silence(1) },
 		"down/them 30 peers are not responding":     func() { silence(30); links[39].Heard = f.Now },
 		"down/unclear No peer region is responding": func() { silence(40) },

@@ -189,6 +189,7 @@ func (w *Watch) addPeers(v ledger.View, today date.Date, out *admin.TrafficRepor
 	var allHere, allElsewhere ledger.DayTotals
 	add := func(sum *ledger.DayTotals, t ledger.DayTotals) admin.PeerTotals {
 		sum.Count, sum.Captured, sum.Refunded = sum.Count+t.Count, sum.Captured+t.Captured, sum.Refunded+t.Refunded
+		sum.Corrections += t.Corrections
 		return describeTotals(t)
 	}
 	for _, peer := range v.ListPastPeers(self) {
@@ -215,7 +216,9 @@ func (w *Watch) addPeers(v ledger.View, today date.Date, out *admin.TrafficRepor
 }
 
 func describeTotals(t ledger.DayTotals) admin.PeerTotals {
-	return admin.PeerTotals{Movements: t.Count, Paid: t.Captured.String(), Refunded: t.Refunded.String()}
+	return admin.PeerTotals{
+		Movements: t.Count, Paid: t.Captured.String(), Refunded: t.Refunded.String(), EarlierDays: t.Corrections.String(),
+	}
 }
 
 func (h *history) drawChart(name string, rejections *Rejections) admin.TrafficChart {

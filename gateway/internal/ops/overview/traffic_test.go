@@ -261,6 +261,13 @@ func TestTrafficEqualsWhatPlatformsWereTold(t *testing.T) {
 		if report = h.checkNodes("after midnight"); report.Today.Paid != "41.04" || len(report.Chart.Outages) != 1 {
 			t.Errorf("the new day lacks the late capture, or the chart has lost yesterday's outage: %+v", report)
 		}
+		_, _, err = h.service().CreateRefund(t.Context(), h.nextKey(), first.PaymentID,
+			client.RefundRequest{Amount: "2.00", Reason: "退药"}, 200)
+		h.must(err)
+		h.told.Refunds, h.back = 1, 200
+		if report = h.checkNodes("after a refund of yesterday's payment"); report.Peers[0].Here.EarlierDays != "-2.00" {
+			t.Errorf("the peer's row lacks the refund: %+v", report.Peers)
+		}
 	})
 }
 
@@ -274,7 +281,7 @@ func checkBreakdown(t *testing.T, visit *admin.TrafficReport, home admin.Traffic
 	if !slices.Equal(reasons, want) {
 		t.Errorf("the reasons are %q, want %q", reasons, want)
 	}
-	moved := admin.PeerTotals{Movements: 4, Paid: "110.11", Refunded: "3.00"}
+	moved := admin.PeerTotals{Movements: 4, Paid: "110.11", Refunded: "3.00", EarlierDays: "0.00"}
 	if visit.Here != moved || home.Elsewhere != moved || visit.Elsewhere.Movements != 0 || home.Today.Payments != 0 ||
 		len(home.Peers) != 1 || home.Peers[0].Region != "310000" {
 		t.Errorf("the visit region has %+v, and the payer's region has %+v", visit.Peers, home.Peers)

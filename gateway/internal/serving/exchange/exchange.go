@@ -96,6 +96,8 @@ type Deps struct {
 	Archives archive.Folder
 	// NewLaneSealer makes a Sealer that wraps one secret for several parcels of one peer; nil: Sealer is used.
 	NewLaneSealer func() federation.Sealer
+	// HasCoreFault reports whether the last probe of Core has failed. It must not block, and it is optional.
+	HasCoreFault func() bool
 	// HadKeyOutage reports whether this node's keys are unavailable, or were within the given time. It is optional.
 	HadKeyOutage func(within time.Duration) bool
 	// HadKeyTrouble also reports single calls that have failed or stalled, which precede an outage. It is optional.
@@ -120,6 +122,7 @@ type Exchange struct {
 
 // term is the work of one leadership, and what it has to remember.
 type term struct {
+	prober    prober
 	searching sync.Mutex   // held while a day is searched for a peer
 	ending    atomic.Bool  // tickLedger has started endWallets
 	mayKeep   atomic.Bool  // false while no wallet of the region has kept money; see returnKeptMoney

@@ -48,6 +48,7 @@ type peer struct {
 
 	mu           sync.Mutex
 	contact      contact
+	probe        probeState
 	seen         federation.Seen
 	lastHeard    time.Time
 	lastDated    time.Time // of the parcel that was heard last; not after lastHeard
@@ -201,15 +202,24 @@ func (s *Exchange) Peers() ([]admin.Link, error) {
 			}
 			if t := s.term.Load(); t != nil {
 				st.Reachable = s.IsReachable(region)
-				if p := t.peer(region); p != nil {
-					p.mu.Lock()
-					st.Heard, st.Sent = p.lastHeard, p.lastSent
-					p.mu.Unlock()
-				}
+				t.describeContact(&st)
 			}
 			out = append(out, st)
 		}
 		return nil
 	})
 	return out, err
+}
+
+// describeContact adds what only the leader knows about a link.
+func (t *term) describeContact(l *admin.Link) {
+	p := t.peer(federation.Region(l.Region))
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if l.Heard, l.Sent = p.lastHeard, p.lastSent; p.probe.isRecent(t.s.Now()) {
+		l.Obstacle = p.probe.obstacle
+	}
 }

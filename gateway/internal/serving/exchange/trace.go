@@ -11,6 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"gongji/federation"
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/audit/evidence"
@@ -241,6 +243,9 @@ func (x *traceBuilder) addSent(s *ledger.MessageEvidence) error {
 
 // peerTrace answers a peer's query for a trace.
 func (t *term) peerTrace(ctx context.Context, from federation.Region, q *wirepb.TraceAsk) (*wirepb.TraceAnswer, error) {
+	if q.GetSearch() != nil && proto.Size(q.GetSearch()) == 0 {
+		return t.answerProbe(from)
+	}
 	if q.GetSearch() != nil {
 		return t.answerSearch(ctx, string(from), q.GetSearch())
 	}

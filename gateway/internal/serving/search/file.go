@@ -178,7 +178,7 @@ func addMoney(c *admin.Case, parts []part) {
 		c.Money, c.Summary = admin.MoneyNone, say("No account was debited.", "未扣款。")
 	}
 	if back > 0 {
-		c.Summary = joinWords(c.Summary, say("%s yuan were refunded.", "已退回 %s 元。", c.Refunded))
+		c.Summary = joinWords(c.Summary, say("%s yuan were refunded.", "已退费 %s 元。", c.Refunded))
 	}
 	if c.Status == unknown {
 		c.Summary = joinWords(c.Summary, say("Only %s can confirm whether there are other payers.", "是否另有共济人，须由 %s 确认。",

@@ -4,9 +4,12 @@ package search
 
 import (
 	"cmp"
+	"errors"
 	"slices"
+	"time"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/alarmkind"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -60,8 +63,37 @@ func (j Judge) judgeIrregular(i *ledger.Irregular) *admin.Step {
 		kind, s.Settle = alarmkind.Find(i.Kind), formatSettle(i) // these kinds are also kinds of alarms
 	}
 	s.Cause = joinWords(toWords(kind.Cause), s.Cause)
+	if i.Kind == ledger.IrregularShortfall && OriginOf(PaymentOf(i.ID)) != j.Self {
+		kind = alarmkind.Find(ledger.AlarmCaptureFailed) // its advice is for the payer's region
+	}
 	s.What = toWords(kind.Action)
 	return s
+}
+
+// findStart returns when an irregular item arose. For an older one, whose records may be archived and whose age is
+// shown in days, it returns the start of its day.
+func (j Judge) findStart(v ledger.View, i *ledger.Irregular) (time.Time, error) {
+	const exactDays = 3
+	if i.Day.AddDays(exactDays) < date.Of(j.Now) {
+		return i.Day.Start(), nil
+	}
+	var changes []ledger.StateChange
+	h, err := v.Hold(i.HoldID())
+	p, failed := v.Payment(PaymentOf(i.HoldID()))
+	r, unread := v.Return(ledger.ReturnKey(i.HoldID(), (&ledger.PairMovement{ID: i.ID}).RefundID()))
+	switch {
+	case r != nil:
+		changes = r.StateChanges
+	case h != nil:
+		changes = h.StateChanges
+	case p != nil:
+		changes = p.StateChanges
+	}
+	start := i.Day.Start()
+	if _, last := spanOf(changes); date.Of(last) == i.Day {
+		start = last
+	}
+	return start, errors.Join(err, failed, unread)
 }
 
 // hasOpenAlarm reports whether an open alarm about the item's hold or payment represents it in the list.
@@ -94,9 +126,13 @@ func (w *workList) addIrregulars() error {
 		if listed, failed = hasOpenAlarm(w.view, i); listed {
 			return failed == nil
 		}
+		since, unread := w.findStart(w.view, i)
+		if failed = unread; failed != nil {
+			return false
+		}
 		item := admin.WorkItem{
 			Kind: admin.KindIrregular, ID: i.ID, PaymentID: PaymentOf(i.HoldID()), State: i.Kind,
-			Amount: (i.Amount - i.Refunded).String(), Since: i.Day.Start(),
+			Amount: (i.Amount - i.Refunded).String(), Since: since,
 		}
 		if string(i.Peer) != w.Self {
 			item.Peer = string(i.Peer)

@@ -43,7 +43,7 @@ func (f *Finder) ListNewest(ctx context.Context, filter, before string) (Page, e
 	if before != "" && ledger.IDTime(before).Before(end) {
 		end = ledger.IDTime(before).Add(time.Millisecond)
 	}
-	isListed := func(id string) bool { return before != "" && compareIDs(id, before) <= 0 }
+	isListed := func(id string) bool { return !IsOlder(id, before) }
 	for span := time.Minute; end.After(first) && f.err == nil && ctx.Err() == nil; {
 		span = min(span, end.Sub(first))
 		ids, complete := f.listSpan(end.Add(-span), span)

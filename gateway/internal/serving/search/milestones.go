@@ -209,7 +209,7 @@ func (s *story) addDecision(changes []*wirepb.TraceEvent, declined *admin.Words)
 	case status == client.PaymentDeclined:
 		s.add("declined", at, s.origin, 0, say("The payment was declined.", "支付未受理。")).Why = declined
 	case isForward(status):
-		s.addConfirmation(at)
+		s.addConfirmation(at, changes[i].GetFromState() == client.PaymentRequested)
 	case status == client.PaymentExpired,
 		status == client.PaymentReleasing && !at.Before(timeOf(s.facts.GetDecideBy())):
 		s.add("expired", at, s.origin, 0, say("The payment expired.", "支付已过期。")).Why = new(say(
@@ -220,15 +220,17 @@ func (s *story) addDecision(changes []*wirepb.TraceEvent, declined *admin.Words)
 }
 
 // addConfirmation has an amount only in the visit region, because no other region receives the confirmed total.
-func (s *story) addConfirmation(at time.Time) {
+// A payment that was never held for the platform was confirmed automatically. A reversal clears its AutoConfirm.
+func (s *story) addConfirmation(at time.Time, wasNeverHeld bool) {
 	m := s.add("confirmed", at, s.origin, 0, sayBy(s.findRequester(at), "confirmed the payment.", "确认了支付。"))
 	p := s.own.Payment
+	if wasNeverHeld || p != nil && p.AutoConfirm {
+		m.What = say("The payment was confirmed automatically, as the platform had requested.", "按平台的要求自动确认了支付。")
+	}
 	if p == nil || p.Confirmed == 0 {
 		return
 	}
-	if m.Amount = p.Confirmed.String(); p.AutoConfirm {
-		m.What = say("The payment was confirmed automatically, as the platform had requested.", "按平台的要求自动确认了支付。")
-	}
+	m.Amount = p.Confirmed.String()
 	if rest := p.Amount - p.Confirmed; rest > 0 {
 		m.Why = new(say("The other %s yuan of the request are not covered.", "申请金额中其余的 %s 元不由共济支付。", rest.String()))
 	}
@@ -305,7 +307,7 @@ func (s *story) addRefunds(parts []part) {
 		}
 		for _, l := range r.Legs {
 			if i := slices.IndexFunc(parts, func(p part) bool { return p.leg.GetId() == l.HoldID }); i >= 0 {
-				s.addReturn(parts[i], changed, l.Amount.Fen(), l.State.String(), l.Code)
+				s.addReturn(parts[i], changed, l.Amount.Fen(), l.State.String(), cmp.Or(l.Code, s.findReturnCode(l.HoldID, r.ID)))
 			}
 		}
 	}
@@ -324,6 +326,16 @@ func (s *story) addRefunds(parts []part) {
 	}
 }
 
+// findReturnCode returns the code of a refund to one of this region's own payers.
+func (s *story) findReturnCode(holdID, refundID string) code.Code {
+	for _, r := range s.own.returns[holdID] {
+		if r.RefundID == refundID {
+			return r.Code
+		}
+	}
+	return ""
+}
+
 func (s *story) addReturn(p part, at time.Time, fen int64, state string, why code.Code) {
 	kind, what := "waiting", say("The refund to the payer %s is not complete.", "向共济人 %s 的退费尚未完成。", p.namePayer())
 	switch {
@@ -331,6 +343,10 @@ func (s *story) addReturn(p part, at time.Time, fen int64, state string, why cod
 		kind, what = "refund_failed", say("The refund to the payer %s failed.", "向共济人 %s 退费失败。", p.namePayer())
 	case state == refund.Done.String() && why == code.AccountClosed:
 		kind, what = "refunded", say("The refund to the payer %s is a suspense item.", "退给共济人 %s 的款项已挂账。", p.namePayer())
+	case state == refund.Done.String() && s.own.holds[cmp.Or(p.hold, p.leg).GetId()] == nil:
+		// Only the payer's region knows whether the money has reached the account, or is a suspense item.
+		kind, what, why = "refunded", say("The payer's region accepted the refund for the payer %s.",
+			"共济人参保地已受理对共济人 %s 的退费。", p.namePayer()), ""
 	case state == refund.Done.String():
 		kind, what, why = "refunded", say("The payer %s was refunded.", "已退回共济人 %s。", p.namePayer()), ""
 	}

@@ -67,6 +67,10 @@ func SortIDs(ids []string) []string {
 	return ids
 }
 
+// IsOlder reports whether a payment comes after the previous page, which has ended with before. Without a valid ID in
+// before, every payment does.
+func IsOlder(id, before string) bool { return OriginOf(before) == "" || compareIDs(id, before) > 0 }
+
 func compareIDs(a, b string) int {
 	return cmp.Or(cmp.Compare(b[idHead:], a[idHead:]), cmp.Compare(a, b))
 }
@@ -160,6 +164,13 @@ func (f *Finder) findWord(ctx context.Context) {
 	if f.Asker != f.Self {
 		return
 	}
+	requests, err := RequestsWithID(f.View, f.Ask.GetWord())
+	f.keepError(err)
+	for _, r := range requests {
+		if r.Result == ledger.RequestResultPayment {
+			f.tryPayment(r.ID)
+		}
+	}
 	// No index has declined holds, the visits of holds, or persons of whom a payment keeps only the masked number.
 	texts := append([]string{f.Ask.GetWord()}, f.who.Numbers...)
 	byMask := f.who.Certain || f.who.Mask != "" && len(f.ids) == 0
@@ -175,6 +186,9 @@ func (f *Finder) scanBack(ctx context.Context, texts []string, payments bool) {
 	first, end := time.Unix(0, 0), f.Now.Add(time.Hour) // an origin's clock may be ahead
 	if day, err := date.Parse(f.Ask.GetDay()); err == nil {
 		first, end = day.Start().Add(-time.Minute), day.AddDays(1).Start() // an id is made before its payment
+	}
+	if before := f.Ask.GetBefore(); OriginOf(before) != "" && ledger.IDTime(before).Before(end) {
+		end = ledger.IDTime(before).Add(time.Millisecond)
 	}
 	f.keepError(f.View.TakeArchiveError())
 	hits := map[string]bool{}
@@ -209,7 +223,7 @@ func (f *Finder) scanRange(ctx context.Context, lo, hi string, texts []string, h
 
 // tryPayment keeps a payment's id if it matches, and reports whether the search goes on.
 func (f *Finder) tryPayment(id string) bool {
-	if f.spent += decodeCost; OriginOf(id) != "" && !f.ids[id] {
+	if f.spent += decodeCost; OriginOf(id) != "" && !f.ids[id] && IsOlder(id, f.Ask.GetBefore()) {
 		p, holds := f.readRecords(id)
 		if p != nil && f.matchesPayment(p) || slices.ContainsFunc(holds, f.matchesHold) {
 			f.ids[id] = true
@@ -267,6 +281,7 @@ func (f *Finder) matchesPayment(p *ledger.PaymentRecord) bool {
 		named = named || l.Region != f.Self && fits(l.Payer)
 		amounts = append(amounts, l.Amount, l.Captured)
 	}
+	named = named || f.matchesID(p.Request.ID)
 	return (named && f.Asker == f.Self || f.matchesID(p.Bill.ID, p.VisitID)) &&
 		f.passesFilters(p.Institution, p.Created, amounts...)
 }

@@ -59,6 +59,7 @@ func (w *workList) addMissingPersons() error {
 		within = 0
 	}
 	w.out.More = w.out.More || len(missing) == missingReadMax
+	listed := map[[2]string]bool{} // both people of a grant can be missing
 	for _, m := range missing {
 		item := admin.WorkItem{Kind: "grant", ID: m.GrantID, State: causeUnknownPerson, Since: m.Since}
 		if m.Misnamed {
@@ -66,7 +67,10 @@ func (w *workList) addMissingPersons() error {
 		} else if m.Failing {
 			item.State = causeLookupFails
 		}
-		w.addItem(item, w.newStep(item.State, w.Self, m.Since.Add(within)))
+		if key := [2]string{item.ID, item.State}; !listed[key] {
+			listed[key] = true
+			w.addItem(item, w.newStep(item.State, w.Self, m.Since.Add(within)))
+		}
 	}
 	return err
 }

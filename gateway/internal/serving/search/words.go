@@ -120,10 +120,10 @@ var noticeWords = map[string]admin.Words{
 func describeTold(p *wirepb.PaymentFacts) admin.Told {
 	if p == nil {
 		return admin.Told{Notice: unknown, Words: say(
-			"The response to the hospital is not known because the visit region's records are missing.",
-			"医院得到的响应不明：缺少就医地的记录。")}
+			"The payment's status is not known because the visit region's records are missing.",
+			"支付的状态不明：缺少就医地的记录。")}
 	}
-	status := say("The response to the hospital is %[1]q.", "对医院的响应为“%[2]s”。", p.GetStatus(), statusesZH[p.GetStatus()])
+	status := say("The payment has the status %[1]q.", "支付的状态为“%[2]s”。", p.GetStatus(), statusesZH[p.GetStatus()])
 	return admin.Told{
 		Platform: p.GetPlatform(), Notice: p.GetNotice(), Words: joinWords(status, noticeWords[p.GetNotice()]),
 	}

@@ -190,6 +190,10 @@ type otherPayments struct {
 
 func (c *billCall) sumOtherPayments(ctx context.Context) (otherPayments, error) {
 	payments, err := c.s.PaymentsOfBill(ctx, c.Order.Institution, c.Order.Bill.ID)
+	return c.sumOthers(payments), err
+}
+
+func (c *billCall) sumOthers(payments []api.BillPayment) otherPayments {
 	facts := c.Order.Facts()
 	if c.payment != nil {
 		facts = c.payment.BillFacts()
@@ -209,7 +213,7 @@ func (c *billCall) sumOtherPayments(ctx context.Context) (otherPayments, error) 
 			sum.open += p.Open
 		}
 	}
-	return sum, err
+	return sum
 }
 
 // mustAwait reports whether another payment can still change this request's result. A reversal waits only for earlier

@@ -70,18 +70,22 @@ func (s *Service) checkQuotedBill(ctx context.Context, o *payment.Order) error {
 // may not reach them all. A last entry without an ID then has the rest.
 func (s *Service) PaymentsOfBill(ctx context.Context, institution, bill string) ([]api.BillPayment, error) {
 	return read(ctx, s, func(v ledger.View) ([]api.BillPayment, error) {
-		found, err := v.PaymentsOfBill(s.Ledger.InForce(), institution, bill)
-		rest, failed := v.BillUsed(institution, bill)
-		var out []api.BillPayment
-		for _, p := range found {
-			out = append(out, shareOfBill(p))
-			rest -= p.Counted
-		}
-		if rest > 0 {
-			out = append(out, api.BillPayment{Open: rest})
-		}
-		return out, cmp.Or(err, failed)
+		return s.listSharesOfBill(v, institution, bill)
 	})
+}
+
+func (s *Service) listSharesOfBill(v ledger.View, institution, bill string) ([]api.BillPayment, error) {
+	found, err := v.PaymentsOfBill(s.Ledger.InForce(), institution, bill)
+	rest, failed := v.BillUsed(institution, bill)
+	var out []api.BillPayment
+	for _, p := range found {
+		out = append(out, shareOfBill(p))
+		rest -= p.Counted
+	}
+	if rest > 0 {
+		out = append(out, api.BillPayment{Open: rest})
+	}
+	return out, cmp.Or(err, failed)
 }
 
 // shareOfBill counts money that is on its way back as open, because the bill is not paid if it arrives.

@@ -44,6 +44,10 @@ var (
 		"This region or the payer's region did not respond.",
 		"本统筹区或共济人参保地暂无响应。",
 	}
+	payerIsClosed = explanation{
+		"Payments with the payer's region are paused or not enabled.",
+		"与共济人参保地之间的共济支付已暂停或尚未开通。",
+	}
 	payerCoreDown = explanation{
 		"The core system of the payer's region is unavailable.",
 		"共济人参保地的核心业务系统暂不可用。",
@@ -115,6 +119,8 @@ func explainDecline(p *ledger.PaymentRecord, d payment.Decline) explanation {
 		return payerNotFound
 	case code.RegionUnreachable:
 		return payerSilent
+	case code.RegionPairClosed:
+		return payerIsClosed
 	case code.CoreUnavailable:
 		return payerCoreDown
 	}

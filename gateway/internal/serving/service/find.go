@@ -53,6 +53,8 @@ type inquiry struct {
 	gaps  map[string]string // by region
 	out   admin.Findings
 
+	requests []search.FoundRequest // whose ID is the word
+
 	where       string // the code of the visit region or its province, if the caller has named one
 	needsRegion bool   // there were too many peers to query them all
 	forCitizen  bool   // the visit regions are always queried for declined payments, and no timeline is needed
@@ -68,12 +70,12 @@ func (s *Service) FindPayments(ctx context.Context, ask *wirepb.Search, where st
 		readings, failed = search.ListReadings(v, s.Vault, ask.GetWord())
 		return failed
 	})
-	for i := 0; err == nil && i < len(readings) && len(found.Payments) == 0; i++ {
+	for i := 0; err == nil && i < len(readings) && len(found.Payments)+len(found.Requests) == 0; i++ {
 		next := proto.CloneOf(ask)
 		next.Word = readings[i]
 		found, err = s.newInquiry(next, where).run(ctx)
 	}
-	if len(found.Payments) == 0 {
+	if len(found.Payments)+len(found.Requests) == 0 {
 		found.Invalid = search.ExplainInvalid(ask.GetWord())
 	}
 	return found, err
@@ -90,7 +92,11 @@ func (q *inquiry) run(ctx context.Context) (admin.Findings, error) {
 	if err := q.findMatches(ctx); err != nil {
 		return q.out, err
 	}
-	return q.describeMatches(ctx)
+	if _, err := q.describeMatches(ctx); err != nil {
+		return q.out, err
+	}
+	err := q.findClosedRequests(ctx)
+	return q.out, err
 }
 
 // describeMatches is the second round.
@@ -98,6 +104,9 @@ func (q *inquiry) describeMatches(ctx context.Context) (admin.Findings, error) {
 	ids := search.SortIDs(slices.Collect(maps.Keys(q.files)))
 	if len(ids) > search.FoundMax {
 		ids, q.out.More = ids[:search.FoundMax], true
+	}
+	if q.out.More && len(ids) == search.FoundMax {
+		q.out.Next = ids[len(ids)-1]
 	}
 	if err := q.completeFiles(ctx, ids); err != nil {
 		return q.out, err
@@ -130,6 +139,9 @@ func (s *Service) listPeers() []string {
 func (q *inquiry) chooseRegions(v ledger.View) ([]string, error) {
 	var err error
 	if q.who, err = search.FindSubject(v, q.s.Vault, q.ask.GetWord()); err != nil {
+		return nil, err
+	}
+	if q.requests, err = search.RequestsWithID(v, q.ask.GetWord()); err != nil {
 		return nil, err
 	}
 	var regions []string
@@ -184,6 +196,7 @@ func (q *inquiry) askOriginsByMask(ctx context.Context) {
 	for _, region := range q.chooseVisitRegions() {
 		asks[region] = &wirepb.Search{
 			Patient: q.who.Known, Institution: q.ask.GetInstitution(), Day: q.ask.GetDay(), Amount: q.ask.GetAmount(),
+			Before: q.ask.GetBefore(),
 		}
 	}
 	certain := maps.Clone(q.files)
@@ -223,7 +236,10 @@ func (q *inquiry) askRegions(ctx context.Context, asks map[string]*wirepb.Search
 
 func (q *inquiry) addAnswer(region string, found *wirepb.Found) {
 	q.files.Add(q.self, region, found)
-	if q.out.More = q.out.More || found.GetMore(); found.GetIncomplete() {
+	all := len(q.files)
+	maps.DeleteFunc(q.files, func(id string, _ *search.File) bool { return !search.IsOlder(id, q.ask.GetBefore()) })
+	repeatsFirstPage := len(q.files) < all && found.GetMore() // a peer of 0.6.0 has no other page
+	if q.out.More = q.out.More || found.GetMore(); found.GetIncomplete() || repeatsFirstPage {
 		q.gaps[region] = search.GapIncomplete
 	}
 	for _, home := range found.GetSilent() {
@@ -262,7 +278,9 @@ func (q *inquiry) completeFiles(ctx context.Context, ids []string) error {
 // addCase leaves out a payment of somebody else with the same masked number.
 func (q *inquiry) addCase(f *search.File) {
 	c := search.Judge{Self: q.self, Now: q.s.Now()}.Describe(f, q.gaps)
-	if word := q.ask.GetWord(); q.who.Mask != "" && c.Origin == q.self && word != c.BillID && word != c.VisitID {
+	isNamed := q.ask.GetWord() == c.BillID || q.ask.GetWord() == c.VisitID ||
+		slices.ContainsFunc(q.requests, func(r search.FoundRequest) bool { return r.ID == f.ID })
+	if q.who.Mask != "" && c.Origin == q.self && !isNamed {
 		confirmed, denied := f.JudgeMask(q.who.Mask)
 		if denied {
 			return

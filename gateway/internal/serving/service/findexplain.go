@@ -14,7 +14,7 @@ import (
 	"gongji/gateway/internal/serving/search"
 )
 
-// explainCases adds why payments were declined and, if detailed is set, their milestones.
+// explainCases adds the payments' results, why they were declined and, if detailed is set, their milestones.
 func (q *inquiry) explainCases(ctx context.Context, detailed bool) error {
 	if len(q.out.Payments) == 0 {
 		return nil
@@ -41,6 +41,9 @@ func (q *inquiry) explainCase(v ledger.View, c *admin.Case, detailed bool) error
 	}
 	if d := c.Declined; d != nil {
 		c.Summary = admin.Words{ZH: c.Summary.ZH + d.ZH, EN: strings.TrimSpace(c.Summary.EN + " " + d.EN)}
+	}
+	if err == nil {
+		c.Result, err = q.s.describeResult(v, p)
 	}
 	if err != nil || !detailed {
 		return err

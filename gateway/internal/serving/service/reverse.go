@@ -132,8 +132,16 @@ func (c *billCall) judgeReversal(ctx context.Context) (client.BillResult, error)
 	if err != nil {
 		return client.BillResult{}, err
 	}
+	if result = c.addOthers(result, others); result.Final {
+		result.Reason = cmp.Or(c.warnAboutPremium(ctx), result.Reason)
+	}
+	return result, nil
+}
+
+// addOthers is the part of judgeReversal that reads nothing.
+func (c *billCall) addOthers(result client.BillResult, others otherPayments) client.BillResult {
 	if others.open > 0 && c.isCrowdedOut(others.paid+others.open) {
-		return newResult(client.ResultPending, client.ReasonOtherPayment, billIsInUse), nil
+		return newResult(client.ResultPending, client.ReasonOtherPayment, billIsInUse)
 	}
 	if others.paid > 0 && result.Result == client.ResultReversed {
 		e := formatExplanation(
@@ -143,8 +151,7 @@ func (c *billCall) judgeReversal(ctx context.Context) (client.BillResult, error)
 		result.Reason, result.Message, result.MessageZH = client.ReasonOtherRequestPays, e.text, e.textZH
 	}
 	result.OthersPaid = others.paid.String()
-	result.Reason = cmp.Or(c.warnAboutPremium(ctx), result.Reason)
-	return result, nil
+	return result
 }
 
 // warnAboutPremium returns a reason if a cashier who has given up may have collected a premium twice. It is only a

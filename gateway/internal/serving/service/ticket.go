@@ -90,6 +90,10 @@ func (s *Service) ticketError(o *payment.Order, ticket *wirepb.Ticket) error {
 			"insurance status."
 		e.DetailZH = "缴纳居民医保保费须为正常参保的城乡居民医保参保人，请核对参保险种和参保状态。"
 	}
+	if e.Code == code.RegionPairClosed { // A region does not respond at all if the pair is closed.
+		e.Detail = "The patient's region has paused new payments with this region. Use another payment method."
+		e.DetailZH = "使用人参保地已暂停与本统筹区的共济支付，请改用其他方式支付。"
+	}
 	if why, known := homeCauses[exchange.CauseOfTicket(ticket)]; known {
 		e.Region = e.Origin
 		e.Detail = why.text

@@ -3856,10 +3856,13 @@ func (x *TraceAsk) GetSearch() *Search {
 
 // TraceAnswer is what the region recorded, oldest first: its own transitions, and the messages between the two regions.
 type TraceAnswer struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Events        []*TraceEvent          `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
-	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`  // there are more than an answer holds
-	Found         *Found                 `protobuf:"bytes,3,opt,name=found,proto3" json:"found,omitempty"` // answers a search
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Events []*TraceEvent          `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
+	More   bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`  // there are more than an answer holds
+	Found  *Found                 `protobuf:"bytes,3,opt,name=found,proto3" json:"found,omitempty"` // answers a search
+	// Answers an empty search, which is a probe: why this region declines the asking region's bills. It is none, stopped,
+	// paused, closed, recovery, disk or core. 0.6.0 leaves it empty.
+	Obstacle      string `protobuf:"bytes,4,opt,name=obstacle,proto3" json:"obstacle,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3913,6 +3916,13 @@ func (x *TraceAnswer) GetFound() *Found {
 		return x.Found
 	}
 	return nil
+}
+
+func (x *TraceAnswer) GetObstacle() string {
+	if x != nil {
+		return x.Obstacle
+	}
+	return ""
 }
 
 type TraceEvent struct {
@@ -4349,6 +4359,7 @@ type Search struct {
 	Amount        int64                  `protobuf:"varint,4,opt,name=amount,proto3" json:"amount,omitempty"`    // fen; 0: any
 	Payments      []string               `protobuf:"bytes,5,rep,name=payments,proto3" json:"payments,omitempty"` // these and no others; word then only sets HoldFacts.stranger
 	Patient       *MaskedPerson          `protobuf:"bytes,6,opt,name=patient,proto3" json:"patient,omitempty"`   // instead of word: a person of the asking region
+	Before        string                 `protobuf:"bytes,7,opt,name=before,proto3" json:"before,omitempty"`     // only payments that are older than this one; 0.6.0 ignores it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4423,6 +4434,13 @@ func (x *Search) GetPatient() *MaskedPerson {
 		return x.Patient
 	}
 	return nil
+}
+
+func (x *Search) GetBefore() string {
+	if x != nil {
+		return x.Before
+	}
+	return ""
 }
 
 // Found is what a region has of them. Times are microseconds since 1970, amounts fen, persons masked.
@@ -5334,11 +5352,12 @@ const file_wire_proto_rawDesc = "" +
 	"\bTraceAsk\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\tR\tpaymentId\x12.\n" +
-	"\x06search\x18\x02 \x01(\v2\x16.gongji.wire.v1.SearchR\x06search\"\x82\x01\n" +
+	"\x06search\x18\x02 \x01(\v2\x16.gongji.wire.v1.SearchR\x06search\"\x9e\x01\n" +
 	"\vTraceAnswer\x122\n" +
 	"\x06events\x18\x01 \x03(\v2\x1a.gongji.wire.v1.TraceEventR\x06events\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12+\n" +
-	"\x05found\x18\x03 \x01(\v2\x15.gongji.wire.v1.FoundR\x05found\"\xda\x01\n" +
+	"\x05found\x18\x03 \x01(\v2\x15.gongji.wire.v1.FoundR\x05found\x12\x1a\n" +
+	"\bobstacle\x18\x04 \x01(\tR\bobstacle\"\xda\x01\n" +
 	"\n" +
 	"TraceEvent\x12\x12\n" +
 	"\x04time\x18\x01 \x01(\x03R\x04time\x12\x12\n" +
@@ -5378,14 +5397,15 @@ const file_wire_proto_rawDesc = "" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
 	"\x05state\x18\x03 \x01(\tR\x05state\x12\x16\n" +
-	"\x06amount\x18\x04 \x01(\x03R\x06amount\"\xbc\x01\n" +
+	"\x06amount\x18\x04 \x01(\x03R\x06amount\"\xd4\x01\n" +
 	"\x06Search\x12\x12\n" +
 	"\x04word\x18\x01 \x01(\tR\x04word\x12 \n" +
 	"\vinstitution\x18\x02 \x01(\tR\vinstitution\x12\x10\n" +
 	"\x03day\x18\x03 \x01(\tR\x03day\x12\x16\n" +
 	"\x06amount\x18\x04 \x01(\x03R\x06amount\x12\x1a\n" +
 	"\bpayments\x18\x05 \x03(\tR\bpayments\x126\n" +
-	"\apatient\x18\x06 \x01(\v2\x1c.gongji.wire.v1.MaskedPersonR\apatient\"\xbe\x01\n" +
+	"\apatient\x18\x06 \x01(\v2\x1c.gongji.wire.v1.MaskedPersonR\apatient\x12\x16\n" +
+	"\x06before\x18\a \x01(\tR\x06before\"\xbe\x01\n" +
 	"\x05Found\x128\n" +
 	"\bpayments\x18\x01 \x03(\v2\x1c.gongji.wire.v1.PaymentFactsR\bpayments\x12/\n" +
 	"\x05holds\x18\x02 \x03(\v2\x19.gongji.wire.v1.HoldFactsR\x05holds\x12\x12\n" +

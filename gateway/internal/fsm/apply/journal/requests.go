@@ -37,7 +37,11 @@ func (x *Tx) StoreClosing(now time.Time, r ledger.Request, closing ledger.Closin
 		rec = &ledger.RequestRecord{Digest: r.Digest, Result: ledger.RequestResultClosed, At: now, Resolved: r.Resolved}
 	}
 	rec.Closing = &closing
-	x.Requests.Put(state.JoinKey(r.Platform, r.ID), rec)
+	key := state.JoinKey(r.Platform, r.ID)
+	x.Requests.Put(key, rec)
+	if rec.Result == ledger.RequestResultClosed && !x.ReplaysBefore(ledger.FormatResults) {
+		x.Set(state.ClosedByBillKey(closing.BillID, key), nil)
+	}
 	x.keepSignedRequest(now, &r, rec.Result, rec.ID)
 }
 

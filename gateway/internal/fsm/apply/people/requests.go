@@ -24,6 +24,7 @@ func ForgetOldRequests(x *journal.Tx, now time.Time) {
 		from = append([]byte(had), 0)
 	}
 	var last []byte // of a full page
+	var indexed [][]byte
 	seen := 0
 	x.Scan(from, []byte{state.KeyRequest + 1}, func(key, value []byte) bool {
 		var r ledger.RequestRecord
@@ -31,6 +32,9 @@ func ForgetOldRequests(x *journal.Tx, now time.Time) {
 			x.Fail(err)
 		} else if now.Sub(r.At) > ledger.RequestDays*24*time.Hour {
 			x.Requests.Put(string(key[1:]), nil) // written when the command ends
+			if r.Result == ledger.RequestResultClosed && r.Closing != nil && !x.ReplaysBefore(ledger.FormatResults) {
+				indexed = append(indexed, state.ClosedByBillKey(r.Closing.BillID, string(key[1:])))
+			}
 		}
 		seen++
 		if seen == requestScanMax {
@@ -38,6 +42,9 @@ func ForgetOldRequests(x *journal.Tx, now time.Time) {
 		}
 		return last == nil
 	})
+	for _, key := range indexed {
+		x.Delete(key)
+	}
 	if !begun || had != string(last) {
 		x.Set(cursorKey, last)
 	}

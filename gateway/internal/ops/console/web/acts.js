@@ -25,11 +25,30 @@ import { formatTime, say, t } from "./words.js";
 /** @param {Act} act */
 const isDecision = (act) => act.name === "approve" || act.name === "reject";
 
+/** The overview lists a new approval request within this time. */
+const listedWithin = 5e3;
+/** When this tab has made an approval request, by its path. @type {Map<string, number>} */
+const requested = new Map();
+
+/** @param {string} path */
+export const noteRequested = (path) => requested.set(path, Date.now());
+
+/** Says that a call to this path is waiting for approval, or returns "". @param {string} path */
+export function explainRequested(path) {
+  const isWaiting = state.overview?.requested?.includes(path) || Date.now() - (requested.get(path) ?? 0) < listedWithin;
+  return isWaiting
+    ? t("已提请复核，等待另一人批准或驳回。", "The request is waiting for another person's decision.")
+    : "";
+}
+
 /** @param {Act} act */
 export function drawAct(act) {
-  const obstacle = explainObstacle({ roles: [act.role ?? "operator"], leaderless: act.leaderless }) || act.obstacle;
+  const obstacle =
+    explainObstacle({ roles: [act.role ?? "operator"], leaderless: act.leaderless }) ||
+    act.obstacle ||
+    (act.body ? "" : explainRequested(act.path)); // with a body, the path does not say what was requested
   const attributes = { "data-act": act.name, title: act.subject, onclick: () => confirmAct(act) };
-  return drawGuarded("button", attributes, act.label, obstacle ?? "");
+  return drawGuarded("button", attributes, act.label, obstacle);
 }
 
 /** @type {(step: api.Step, subject: string) => HTMLElement} */
@@ -173,7 +192,10 @@ async function performAct(act, reason) {
   if (isDecision(act) && answer.status >= 400) throw new Error(explainRefusal(answer.result));
   act.done?.();
   let outcome = t("：已执行。", ": done.");
-  if (answer?.expires_in_seconds) outcome = t("：等待第二人复核。", ": waiting for a second operator's approval.");
+  if (answer?.expires_in_seconds) {
+    noteRequested(act.path);
+    outcome = t("：已提交申请。", ": the request was submitted.");
+  }
   if (answer?.state === "done" && answer.summary?.only_permits) {
     outcome = t(
       "：申请人再次执行该命令后才会导入。",

@@ -1,6 +1,6 @@
 // The session, calls to the node, and its events.
 
-import { nodeAddress, redraw, state, stored } from "./state.js";
+import { nodeAddress, redraw, sessionAddress, state, stored } from "./state.js";
 import { t } from "./words.js";
 
 const base = "/admin/v1";
@@ -8,7 +8,7 @@ const callWithin = 40e3;
 const silenceMax = 15e3;
 
 // The token is the tab's. A new tab of the same node asks the open ones, so that a sent address needs no new code.
-const tabs = new BroadcastChannel(`session ${nodeAddress}`);
+const tabs = new BroadcastChannel(`session ${sessionAddress}`);
 /** @param {MessageEvent<string>} event a token, or "" to ask for one */
 tabs.onmessage = ({ data }) => {
   if (data === "" && state.caller?.operator) tabs.postMessage(stored.get("token"));

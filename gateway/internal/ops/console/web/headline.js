@@ -1,6 +1,7 @@
-// The headline of a payment: its amount and its result.
+// The headline of a payment's money: its amount, and what has become of it.
 
-import { formatMoney, t } from "./words.js";
+import { h } from "./dom.js";
+import { formatMoney, say, t } from "./words.js";
 
 /** @param {string} yuan */
 const isZero = (yuan) => Number(yuan) === 0;
@@ -22,7 +23,7 @@ function judgeResult(c) {
     case "capturing":
       return [c.amount, t("已申请，正在扣款", "requested, now being debited")];
     case "captured":
-      return [c.taken, t("已扣款", "paid")];
+      return [c.taken, t("已扣款", "debited")];
     case "declined":
       return [c.amount, t("未受理", "declined")];
     case "releasing":
@@ -48,3 +49,9 @@ export function writeHeadline(c) {
     .filter(Boolean)
     .join(" · ");
 }
+
+/** In a list, a final result stands above the state of the money. @param {api.Case} c */
+export const drawHeadlines = (c) => [
+  c.result?.final && h("b", {}, say(c.result.title)),
+  h("div", {}, writeHeadline(c)),
+];

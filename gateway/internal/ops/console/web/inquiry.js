@@ -9,13 +9,13 @@ let followed = { href: "", reason: "" };
 
 /**
  * A link that continues an inquiry under the same reason. A function gives the reason at the time of the click.
- * @type {(page: string, query: Record<string, string>, reason: string | (() => string) | undefined, text: string) =>
- *   HTMLElement}
+ * @type {(page: string, query: Record<string, string>, reason: string | (() => string | undefined) | undefined,
+ *   text: string) => HTMLElement}
  */
 export function linkInquiry(page, query, reason, text) {
   const href = `#/${page}?${new URLSearchParams(query)}`;
   const onclick = () => {
-    followed = { href, reason: typeof reason === "function" ? reason() : (reason ?? "") };
+    followed = { href, reason: (typeof reason === "function" ? reason() : reason) ?? "" };
   };
   return h("a", { href, onclick }, text);
 }

@@ -1,7 +1,7 @@
 // The parts that pages are made of.
 
 import { h } from "./dom.js";
-import { hasRole, isOld, nodeAddress, state } from "./state.js";
+import { hasRole, isForwarded, isOld, nodeAddress, state } from "./state.js";
 import { formatSince, formatTime, nameTerm, say, t } from "./words.js";
 
 /** @typedef {import("./dom.js").Child} Child */
@@ -199,8 +199,12 @@ export function drawAsOf(answer) {
     : h("small", {}, t(`数据截至 ${time}`, `As of ${time}`));
 }
 
-/** @param {string} command */
-export const fillAddress = (command) => command.replaceAll("--admin URL", () => `--admin ${nodeAddress}`);
+/** A command calls the node directly. If its address is not known, the profile supplies one. @param {string} command */
+export function fillAddress(command) {
+  const o = state.overview;
+  const address = isForwarded ? o?.nodes.find((n) => n.id === o.node)?.admin : nodeAddress;
+  return command.replaceAll("--admin URL", () => (address ? `--admin ${address}` : ""));
+}
 
 /** @param {string} command */
 export const drawCommand = (command) => h("code.command", {}, fillAddress(command));

@@ -10,9 +10,12 @@ function quoteCell(value) {
   return `"${text.replaceAll('"', '""')}"`;
 }
 
+/** The first row ends with this cell, so that no export can be matched as a bank statement. */
+const marker = "共济网关导出 Gongji export";
+
 /** @type {(name: string, rows: (string | number | undefined)[][]) => void} */
-export function saveSheet(name, rows) {
-  const lines = rows.map((row) => `${row.map(quoteCell).join(",")}\r\n`);
+export function saveSheet(name, [first = [], ...rest]) {
+  const lines = [[...first, marker], ...rest].map((row) => `${row.map(quoteCell).join(",")}\r\n`);
   saveFile(`${name}.csv`, new Blob(["\ufeff", ...lines], { type: "text/csv" }));
 }
 

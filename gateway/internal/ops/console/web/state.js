@@ -17,14 +17,19 @@
 /** The address of the node's admin API. Behind a reverse proxy, it can have a path prefix. */
 export const nodeAddress = new URL("..", import.meta.url).href.slice(0, -1);
 
+/** The command gateway console shows all nodes of a region below one path, so that they share the session. */
+const localRegion = nodeAddress.match(/^(http:\/\/127\.0\.0\.1:\d+\/local\/\d{6})\/[^/]+$/)?.[1];
+export const isForwarded = !!localRegion;
+export const sessionAddress = localRegion ?? nodeAddress;
+
 /** The tab's session storage for this node. Several nodes or regions can share an origin behind a proxy. */
 export const stored = {
   /** @param {string} name */
-  get: (name) => sessionStorage.getItem(`${name} ${nodeAddress}`),
+  get: (name) => sessionStorage.getItem(`${name} ${sessionAddress}`),
   /** @type {(name: string, value: string) => void} */
-  set: (name, value) => sessionStorage.setItem(`${name} ${nodeAddress}`, value),
+  set: (name, value) => sessionStorage.setItem(`${name} ${sessionAddress}`, value),
   /** @param {string} name */
-  remove: (name) => sessionStorage.removeItem(`${name} ${nodeAddress}`),
+  remove: (name) => sessionStorage.removeItem(`${name} ${sessionAddress}`),
 };
 
 /** A saved choice wins. Without one, the console is in Chinese only if the browser is. */

@@ -34,7 +34,8 @@ async function submit(values, pages = []) {
   const search = { since: inBeijing(since), until: inBeijing(until), operator, kind, subject, from };
   [asked, starts] = [values, pages];
   answer.clear();
-  const call = callNode("POST", "/admin/v1/audit/search", reason, { ...search, newest: true, describe: true });
+  // With a blank reason in place of none, the node does not advise a flag or a header.
+  const call = callNode("POST", "/admin/v1/audit/search", reason || " ", { ...search, newest: true, describe: true });
   if (!(await answer.take(call)) || readAddress().page !== "audit") return;
   // The node has checked the operator's name. Any subject but a payment may name a person.
   const payment = /^[phr]-\d{6}-[\w-]+$/.test(subject) ? subject : "";
@@ -89,8 +90,8 @@ function drawSearch() {
         {},
         draw(
           t(
-            "对象：支付号、统筹区代码、身份证号（需理由）等",
-            "Subject: payment, region, identity number (needs a reason)",
+            "对象：支付或账单编号、统筹区代码、身份证号（需理由）等",
+            "Subject: payment, bill, region, identity number (needs a reason)",
           ),
           "subject",
         ),

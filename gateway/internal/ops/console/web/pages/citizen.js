@@ -2,7 +2,7 @@
 
 import { Answer, callNode } from "../api.js";
 import { h } from "../dom.js";
-import { writeHeadline } from "../headline.js";
+import { drawHeadlines } from "../headline.js";
 import { drawGap, formatPerson, isFrom, linkInquiry, nameInstitution, takeReason } from "../inquiry.js";
 import {
   drawAsOf,
@@ -156,7 +156,7 @@ const drawPayments = (found) =>
         [nameInstitution(c), h("small", {}, t("使用人 ", "Patient "), formatPerson(c.patient))],
         h("span.time", {}, formatMoney(c.amount)),
         [
-          writeHeadline(c),
+          drawHeadlines(c),
           h("small", {}, say((c.money === "none" && c.declined) || c.summary)),
           c.missing.filter((gap) => gap.code === "mask_only").map((gap) => h("small", {}, say(gap.why))),
         ],

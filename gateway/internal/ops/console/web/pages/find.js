@@ -1,34 +1,26 @@
-// Find a payment: was money taken, what was the hospital told, and who owns the next step.
+// Find a payment: the search, and what it has found.
 
-import { drawDeadline, drawOffers, drawSettle } from "../acts.js";
 import { Answer, callNode } from "../api.js";
 import { h } from "../dom.js";
-import { writeHeadline } from "../headline.js";
-import { drawGap, formatPerson, linkInquiry, nameInstitution, takeReason } from "../inquiry.js";
+import { drawGap, formatPerson, takeReason } from "../inquiry.js";
 import {
   drawAsOf,
-  drawCited,
-  drawContact,
-  drawFacts,
   drawField,
   drawForm,
   drawGuarded,
   drawNote,
   drawProgress,
   drawReason,
-  drawTable,
   explainObstacle,
-  linkPayment,
 } from "../parts.js";
 import { readAddress, writeAddress } from "../state.js";
-import { drawTimeline, listTimeline } from "../timeline.js";
-import { formatMoney, formatTime, nameOwner, nameRegion, nameTerm, say, t } from "../words.js";
-import { drawNewest, linkList, loadNewest, newest } from "./findlist.js";
+import { listTimeline } from "../timeline.js";
+import { formatMoney, formatTime, nameOwner, say, t } from "../words.js";
+import { drawCase, drawRequest, persons } from "./findcase.js";
+import { drawNewest, linkList, loadNewest, newest, readTypedReason } from "./findlist.js";
 
 /** @type {Answer<api.Findings>} */
 const answer = new Answer();
-/** @type {Answer<api.Persons>} */
-const persons = new Answer();
 /** The last search, with the address that it has left. @type {{ values: Record<string, string>, address: string }} */
 let last = { values: {}, address: "" };
 let formNumber = 0; // a new one drops what was typed
@@ -50,15 +42,20 @@ async function submit(values) {
   last = { values, address: location.hash };
 }
 
-// A reason counts for its search and for what that has found. Any other address waits for the operator's word.
+/** Repeats the last search with some other values. @param {Record<string, string>} changes */
+const searchAgain = (changes) => submit({ ...last.values, reason: readTypedReason() ?? "", ...changes });
+
+// The reason on the screen counts for the last search and for what that has found. Any other address waits for the
+// operator's word.
 function load() {
+  last.values.reason = readTypedReason() ?? last.values.reason ?? "";
   const word = readAddress().query.get("payment");
   const reason = takeReason();
   if (word && reason) {
     last = { values: { word, reason }, address: location.hash };
     formNumber++;
   }
-  const foundNothing = !word && answer.value?.payments.length === 0; // repeating it would only add an audit line
+  const foundNothing = !word && answer.value?.payments.length === 0 && !answer.value.requests; // repeating it would only add an audit line
   if (location.hash === last.address && !foundNothing) return askNode(last.values);
   if (word && answer.value?.payments.some((c) => c.payment_id === word))
     return askNode({ word, reason: last.values.reason ?? "" });
@@ -94,7 +91,10 @@ function drawSearch() {
         "div.fields",
         {},
         drawField(
-          t("身份证号，或账单、就诊、支付、冻结编号", "Identity number, or the ID of a bill, visit, payment or hold"),
+          t(
+            "身份证号，或账单、就诊、请求、支付编号",
+            "Identity number, or the ID of a bill, visit, request or payment",
+          ),
           "word",
           preset("payment"),
         ),
@@ -126,146 +126,63 @@ function drawSearch() {
   );
 }
 
-/** A person is linked by the payment or hold. @type {(p: api.MaskedPerson, of: string) => import("../dom.js").Child} */
-const linkPerson = (p, of) =>
-  p.id_number ? linkInquiry("citizen", { of }, last.values.reason, formatPerson(p)) : formatPerson(p);
-
-/** @param {api.Trail} trail */
-function drawTrail({ movements, rounds = [] }) {
-  /** @param {api.Words[]} steps */
-  const drawSteps = (steps) => steps.map((step) => h("div", {}, say(step)));
-  return h(
-    "section",
-    { id: "trail" },
-    h("h3", {}, t("清算与银行流水", "Clearing and bank entries")),
-    drawFacts([
-      [t("业务日", "Business day"), drawSteps(movements.map((m) => m.what))],
-      ...rounds.map(
-        (r) =>
-          /** @type {[string, import("../dom.js").Child]} */ ([
-            t("清算", "Clearing"),
-            [h("b", {}, say(r.what)), drawSteps(r.steps)],
-          ]),
-      ),
-    ]),
-  );
-}
-
-/** @param {api.Case} c */
-function drawDetails(c) {
-  const open = () =>
-    persons.take(callNode("GET", `/admin/v1/payments/${encodeURIComponent(c.payment_id)}/persons`, last.values.reason));
-  return [
-    drawTimeline(c),
-    h("h3", {}, t("共济人", "Payers")),
-    drawTable(
-      [
-        t("共济人", "Payer"),
-        t("参保地", "Home region"),
-        t("参保地记录", "Status in home region"),
-        t("就医地记录", "Status in visit region"),
-        t("冻结", "Held"),
-        t("已扣", "Captured"),
-        t("已退", "Refunded"),
-      ],
-      c.payers.map((p) => [
-        linkPerson(p.person, p.hold_id),
-        nameRegion(p.person.region),
-        nameTerm(p.at_home || "unknown"),
-        nameTerm(p.at_origin || "unknown"),
-        ...[p.amount, p.taken, p.refunded].map(formatMoney),
-      ]),
-      t("没有共济人出资。", "No payer contributed to this payment."),
-    ),
-    c.trail && drawTrail(c.trail),
+/** The fields may be folded, so the result names the filters that it has used. */
+function drawFilters() {
+  const { institution, day, amount } = last.values;
+  const used = [
+    institution && t(`机构 ${institution}`, `institution ${institution}`),
+    day && t(`日期 ${day}`, `date ${day}`),
+    amount && t(`金额 ${formatMoney(amount)}`, `amount ${formatMoney(amount)}`),
+  ].filter(Boolean);
+  const onclick = () => {
+    for (const field of document.querySelectorAll("#find [role=search] details input")) {
+      if (field instanceof HTMLInputElement && field.name !== "region") field.value = "";
+    }
+    searchAgain({ institution: "", day: "", amount: "", before: "" });
+  };
+  return (
+    used.length > 0 &&
+    location.hash === last.address &&
     h(
       "div.buttons",
-      {},
-      drawGuarded(
-        "button",
-        { id: "persons", onclick: open },
-        t("显示完整身份（记入审计）", "Show full identities (audited)"),
-        explainObstacle({}),
-      ),
-    ),
-    drawProgress(persons),
-    persons.value &&
-      drawFacts(
-        persons.value.persons.map((p) => [
-          nameTerm(p.part),
-          [formatPerson(p), !p.clear && h("small", {}, t("请向共济人参保地查询", "Contact the payer's region"))],
-        ]),
-      ),
-  ];
-}
-
-/** @type {(c: api.Case, alone: boolean) => HTMLElement} */
-function drawCase(c, alone) {
-  return h(
-    "article.card.case",
-    {},
-    h(
-      "header",
-      {},
-      linkPayment(c.payment_id),
-      h("small", {}, formatTime(c.created)),
-      h("span.tag.unknown", {}, nameTerm(c.status)),
-    ),
-    h("div", {}, h("h2", {}, writeHeadline(c)), h("p.muted", {}, say(c.summary))),
-    h(
-      `div.note.${c.next ? "warn" : "good"}`,
-      {},
-      drawFacts([
-        [t("医院得到的响应", "Response to the hospital"), say(c.told.words)],
-        [
-          t("下一步", "Next step"),
-          c.next
-            ? [
-                drawCited(say(c.next.what)),
-                h("small", {}, say(c.next.cause)),
-                drawSettle(c.next),
-                drawOffers(c.next, c.payment_id),
-              ]
-            : t("无需处理", "No action is needed"),
-        ],
-        [
-          t("责任方与期限", "Owner and deadline"),
-          c.next
-            ? [h("b.owner", {}, nameOwner(c.next)), h("small", {}, drawDeadline(c.next)), drawContact(c.next.region)]
-            : "—",
-        ],
-      ]),
-    ),
-    drawFacts([
-      [t("使用人", "Patient"), linkPerson(c.patient, c.payment_id)],
-      [
-        t("就医地与机构", "Region and institution"),
-        [nameInstitution(c), c.institution_name && h("small", {}, c.institution)],
-      ],
-      [t("账单 / 就诊", "Bill / visit"), `${c.bill_id || "—"} / ${c.visit_id || "—"}`],
-      [t("申请金额", "Requested amount"), formatMoney(c.amount)],
-    ]),
-    alone ? drawDetails(c) : h("div", {}, linkPayment(c.payment_id, t("共济人与时间线 →", "Payers and timeline →"))),
-    c.missing.map((gap) => drawGap("unknown", gap)),
+      { id: "filters" },
+      h("b", {}, t(`筛选条件：${used.join("，")}`, `Filtered by ${used.join(", ")}`)),
+      last.values.word && h("button", { type: "button", onclick }, t("去掉筛选再查", "Search without the filters")),
+    )
   );
 }
 
 /** @param {api.Findings} found */
-function sumUp({ payments, missing, more, invalid }) {
+function drawPages({ next }) {
+  /** @type {(id: string, label: string, before: string) => HTMLElement} */
+  const draw = (id, label, before) =>
+    h("button", { id, type: "button", onclick: () => searchAgain({ before }) }, label);
+  return h(
+    "div.buttons",
+    {},
+    last.values.before &&
+      location.hash === last.address &&
+      draw("first-page", t("← 最新的结果", "← Newest results"), ""),
+    next && draw("next-page", t("更早的结果 →", "Older results →"), next),
+  );
+}
+
+/** @param {api.Findings} found */
+function sumUp({ payments, requests = [], missing, more, invalid }) {
+  const count = payments.length + requests.length;
   if (invalid && missing.length === 0)
     return t("也没有使用此编号的账单或就诊。", "No bill or visit has this ID either.");
-  if (more)
-    return t(
-      `找到 ${payments.length} 笔，可能还有更多：请指定日期。`,
-      `Payments found: ${payments.length}. There may be more. Specify a date to narrow the search.`,
-    );
-  if (payments.length > 0) return t(`找到 ${payments.length} 笔。`, `Payments found: ${payments.length}.`);
+  if (more) return t(`本页 ${count} 笔，还有更早的。`, `Results on this page: ${count}. There are older ones.`);
+  if (count > 0) return t(`找到 ${count} 笔。`, `Results: ${count}.`);
   return missing.length > 0
     ? t(
         "暂未找到，但查询不完整，不能断定没有这笔支付。",
         "No payment was found, but the search was incomplete, so the payment may still exist.",
       )
-    : t("没有符合条件的支付。", "No payment matches.");
+    : t(
+        "没有符合条件的支付。被拒绝的请求只能在就医地按账单或请求编号查找。",
+        "No payment matches. A rejected request is found only in the visit region, by its bill or request ID.",
+      );
 }
 
 /** @type {import("../state.js").Page} */
@@ -286,8 +203,11 @@ export const find = {
       h("div", { role: "alert" }, found?.invalid && drawNote("down", say(found.invalid))),
       drawProgress(answer, found && sumUp(found)),
       found && [
+        drawFilters(),
         found.missing.map((gap) => drawGap("warn", gap)),
         found.payments.map((c) => drawCase(c, found.payments.length === 1)),
+        found.requests?.map(drawRequest),
+        drawPages(found),
         drawAsOf(found),
       ],
     ];
@@ -303,11 +223,22 @@ export const find = {
       t("账单", "Bill"),
       t("使用人", "Patient"),
       t("已扣", "Captured"),
-      t("医院得到的响应", "Response to the hospital"),
+      t("医院得到的结果", "Result for the hospital"),
       t("责任方", "Owner"),
       t("期限", "Deadline"),
     ],
     ...((answer.value ?? newest.value)?.missing ?? []).map((gap) => ["", "", gap.region, say(gap.why)]),
+    ...(answer.value?.requests ?? []).map(({ created, bill_id, result }) => [
+      "",
+      formatTime(created),
+      "",
+      say(result.message),
+      "",
+      bill_id,
+      "",
+      "0.00",
+      say(result.title),
+    ]),
     ...((answer.value ?? newest.value)?.payments ?? []).flatMap((c) => [
       [
         c.payment_id,
@@ -318,7 +249,7 @@ export const find = {
         c.bill_id,
         formatPerson(c.patient),
         c.taken,
-        say(c.told.words),
+        say(c.result.title),
         c.next ? nameOwner(c.next) : "",
         formatTime(c.next?.by),
       ],

@@ -2,7 +2,7 @@
 
 import { Answer, callNode } from "../api.js";
 import { h } from "../dom.js";
-import { writeHeadline } from "../headline.js";
+import { drawHeadlines } from "../headline.js";
 import { drawGap, formatPerson, linkInquiry, nameInstitution } from "../inquiry.js";
 import { drawAsOf, drawProgress, drawSection, drawTable } from "../parts.js";
 import { readAddress } from "../state.js";
@@ -15,10 +15,10 @@ export const newest = new Answer();
 
 const readFilter = () => readAddress().query.get("list") ?? "all";
 
-/** The reason that the operator has typed into the search form, if any. */
-function readTypedReason() {
-  const field = document.querySelector("[role=search] [name=reason]");
-  return field instanceof HTMLInputElement ? field.value.trim() : "";
+/** The reason in the search form, or undefined while another page is shown. */
+export function readTypedReason() {
+  const field = document.querySelector("#find [role=search] [name=reason]");
+  return field instanceof HTMLInputElement ? field.value.trim() : undefined;
 }
 
 export function loadNewest() {
@@ -57,10 +57,7 @@ const drawRow = (c) => [
   [nameInstitution(c), h("small.id", {}, c.bill_id)],
   formatPerson(c.patient),
   formatMoney(c.amount),
-  [
-    h(c.declined ? "span.tag.warn" : "span.tag.unknown", {}, nameTerm(c.status)),
-    h("small", {}, c.declined ? say(c.declined) : writeHeadline(c)),
-  ],
+  [drawHeadlines(c), c.declined && h("small", {}, say(c.declined))],
 ];
 
 /** @param {api.Findings} found */

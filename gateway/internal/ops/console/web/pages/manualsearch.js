@@ -48,7 +48,7 @@ const listCodes = (part) => (part.tag === "code" ? [readText(part)] : listChildr
 /** The first cell of a row, or the bold text or code that begins an item. @type {(part: Part) => Part | undefined} */
 function findLead(part) {
   const first = part.children?.find((child) => typeof child !== "string" || child.trim());
-  if (typeof first !== "object") return undefined;
+  if (typeof first !== "object" || part.tag === "pre") return undefined;
   if (first.tag === "p") return findLead(first);
   return ["td", "strong", "code"].includes(first.tag) ? first : undefined;
 }

@@ -15,6 +15,7 @@ const attendedFor = 120e3; // each call counts as a use of the session, so a pag
 /** @type {Answer<[api.Days, api.Clearing, api.Work]>} */
 const answer = new Answer();
 let loaded = 0;
+let requested = ""; // the approval requests that were waiting then
 
 /** @typedef {string | { yuan: string | undefined } | { level: string, text: string } | { id: string } | { control: HTMLElement } | { entry: api.BankEntry }} Cell */
 /**
@@ -24,8 +25,11 @@ let loaded = 0;
 
 const isAttended = () => (state.caller?.role || "observer") === "observer" || Date.now() - state.used < attendedFor;
 
+const isStale = () => Date.now() - loaded > loadEvery || requested !== String(state.overview?.requested);
+
 function load() {
   loaded = Date.now();
+  requested = String(state.overview?.requested);
   const month = encodeURIComponent(readAddress().query.get("month") ?? "");
   answer.take(
     Promise.all([
@@ -324,7 +328,7 @@ export const money = {
   title: () => t("资金", "Money"),
   answer,
   load,
-  follow: () => isAttended() && !answer.busy && Date.now() - loaded > loadEvery && load(),
+  follow: () => isAttended() && !answer.busy && isStale() && load(),
   draw: (o) => [
     drawProgress(answer),
     h("div", {}, answer.value && drawMonth(answer.value[1], answer.value[2])),

@@ -47,9 +47,21 @@ function listPayable(e, own) {
     ...[...lists].map((id) => ({ id, label: t("整份付款清单", "The whole payment list") })),
     ...transfers.flatMap((x) => [
       { id: x.reference ?? "", label: `${nameRegion(x.peer ?? "")} ${x.round}`, amount: x.amount },
-      ...(x.orders?.[1] ? x.orders : []).map((o) => ({ ...o, label: t("付款指令", "Order") })),
+      ...listOrders(x.orders?.[1] ? x.orders : []),
     ]),
   ];
+}
+
+/** The orders that the bank may still execute come first. @type {(orders: api.BankOrder[]) => Target[]} */
+function listOrders(orders) {
+  const labels = {
+    unpaid: t("未付的指令", "Unpaid order"),
+    paid: t("已付的指令", "Order that is already paid"),
+    canceled: t("已取消的指令", "Canceled order"),
+  };
+  return Object.entries(labels).flatMap(([status, label]) =>
+    orders.filter((o) => o.state === status).map((o) => ({ ...o, label })),
+  );
 }
 
 /** @param {Target} x */

@@ -1,11 +1,11 @@
 // The finance office's month in steps: review, download the list, upload the statement, approve.
 
-import { drawOffers, drawSummary } from "../acts.js";
+import { drawOffers, drawSummary, explainRequested, noteRequested } from "../acts.js";
 import { Answer, callNode } from "../api.js";
 import { h } from "../dom.js";
 import { drawField, drawForm, drawGuarded, drawNote, drawSection, explainObstacle } from "../parts.js";
 import { saveFile } from "../sheet.js";
-import { nodeAddress, redraw } from "../state.js";
+import { redraw, sessionAddress } from "../state.js";
 import { formatMoney, formatTime, nameRegion, say, t } from "../words.js";
 import { drawReview } from "./moneyreview.js";
 
@@ -13,7 +13,8 @@ import { drawReview } from "./moneyreview.js";
 /** @typedef {{ refused?: api.Problems, done?: api.ActSummary }} Match Without either, it waits for approval. */
 
 const statementMax = 8 << 20; // as admin.StatementMax
-const mappingKey = `bank mapping ${nodeAddress}`;
+const matchPath = "/admin/v1/clearing/match";
+const mappingKey = `bank mapping ${sessionAddress}`;
 
 /** @type {Answer<api.PaymentList>} */
 const list = new Answer();
@@ -29,8 +30,10 @@ const findInput = () => /** @type {HTMLInputElement | null} */ (document.getElem
 /** @param {{ busy: boolean }} call */
 const explainWait = (call) => explainObstacle({ roles: ["operator"] }) || (call.busy ? t("处理中…", "Working…") : "");
 
-async function downloadList() {
-  if (await list.take(callNode("POST", "/admin/v1/clearing/instruct?format=xlsx"))) {
+/** The second click of a double click does nothing. @type {(event: Event, onlyNew: boolean) => Promise<void>} */
+async function downloadList(event, onlyNew) {
+  if (list.busy || (event instanceof MouseEvent && event.detail > 1)) return;
+  if (await list.take(callNode("POST", `/admin/v1/clearing/instruct?format=xlsx&only_new=${onlyNew}`))) {
     const { file, region, at, copy } = /** @type {api.PaymentList} */ (list.value);
     const name = `payments-${region}-${formatTime(at).replace(/\D/g, "")}${copy ? "-COPY" : ""}.xlsx`;
     if (file) saveFile(name, new Blob([Uint8Array.from(atob(String(file)), (c) => c.charCodeAt(0))]));
@@ -38,9 +41,29 @@ async function downloadList() {
   refresh();
 }
 
+function offerCopy() {
+  return [
+    drawNote(
+      "unknown",
+      t(
+        "没有新的款项，未生成文件。未付的指令都已在此前的清单中。",
+        "Nothing is new, so there is no file. The unpaid orders are on earlier lists.",
+      ),
+    ),
+    drawGuarded(
+      "button",
+      { id: "copy", onclick: (event) => downloadList(event, false) },
+      t("清单丢失，下载副本", "The list is lost: download a copy"),
+      explainWait(list),
+    ),
+  ];
+}
+
 /** @param {api.PaymentList} l */
 function drawList(l) {
   const payments = l.payments ?? [];
+  const leftOut = l.left_out?.map((why) => drawNote("warn", t("未列入：", "Left out: "), say(why)));
+  if (l.copy && payments.length === 0) return [offerCopy(), leftOut];
   const total = formatMoney(l.total);
   return [
     payments.length === 0
@@ -74,7 +97,7 @@ function drawList(l) {
         ),
       ),
     l.warnings?.map((why) => drawNote("warn", say(why))),
-    l.left_out?.map((why) => drawNote("warn", t("未列入：", "Left out: "), say(why))),
+    leftOut,
   ];
 }
 
@@ -83,14 +106,11 @@ function drawDownload() {
     h(
       "p.muted",
       {},
-      t(
-        "按清单付款，并将参考码填入银行附言。没有新款项时，下载的是未付指令的副本。",
-        "Pay the list, and put each reference in the bank's remark field. If nothing is new, you get a copy of the unpaid orders.",
-      ),
+      t("按清单付款，并将参考码填入银行附言。", "Pay the list, and put each reference in the bank's remark field."),
     ),
     drawGuarded(
       "button",
-      { id: "instruct", onclick: downloadList },
+      { id: "instruct", onclick: (event) => downloadList(event, true) },
       t("下载付款清单", "Download the list"),
       explainWait(list),
     ),
@@ -116,10 +136,11 @@ function readFile(file) {
 /** The answers are remembered only once the node has accepted a file with them. @type {(mapping: string) => Promise<Match>} */
 async function sendStatement(mapping) {
   try {
-    const answer = await callNode("POST", "/admin/v1/clearing/match", "", { file: statement, mapping, keep });
+    const answer = await callNode("POST", matchPath, "", { file: statement, mapping, keep });
     if (mapping) localStorage.setItem(mappingKey, mapping);
     statement = "";
     findInput()?.form?.reset();
+    if (!answer.title) noteRequested(matchPath);
     return answer.title ? { done: answer } : {};
   } catch (error) {
     const refused = /** @type {api.Problems | undefined} */ (/** @type {Error} */ (error).cause);
@@ -156,6 +177,13 @@ function uploadStatement(values) {
 /** A statement's text is never searched for links. @type {(level: string, text: string) => HTMLElement} */
 const drawQuote = (level, text) => drawNote(level, h("span", {}, text));
 
+function dropStatement() {
+  statement = "";
+  match.clear();
+  findInput()?.form?.reset();
+  redraw();
+}
+
 /** @param {api.Problems} refused */
 function drawRefusal({ problems, question }) {
   const notes = problems.map((p) => drawQuote(question ? "warn" : "down", t(p.reason_zh, p.reason)));
@@ -174,6 +202,11 @@ function drawRefusal({ problems, question }) {
             a.proposed && t("（建议）", " (proposed)"),
           ),
         ),
+        h(
+          "button",
+          { id: "wrong-file", type: "button", onclick: dropStatement },
+          t("选错了文件", "This is the wrong file"),
+        ),
       ),
     ],
   ];
@@ -182,7 +215,7 @@ function drawRefusal({ problems, question }) {
 /** @param {Match} m */
 function drawMatch(m) {
   if (m.refused) return drawRefusal(m.refused);
-  if (!m.done) return drawNote("good", t("已提请复核。", "The approval request was submitted."));
+  if (!m.done) return undefined; // the button says that the request is waiting, for as long as it does
   return [
     drawNote("good", t("已完成：", "Done: "), say(m.done.title)),
     m.done.facts?.map((fact) => h("p", {}, say(fact))),
@@ -214,7 +247,12 @@ function drawUpload() {
       h(
         "div.buttons",
         {},
-        drawGuarded("button", { id: "match", type: "submit" }, t("上传并匹配", "Upload and match"), explainWait(match)),
+        drawGuarded(
+          "button",
+          { id: "match", type: "submit" },
+          t("上传并匹配", "Upload and match"),
+          explainWait(match) || explainRequested(matchPath),
+        ),
         localStorage.getItem(mappingKey) &&
           h(
             "button",

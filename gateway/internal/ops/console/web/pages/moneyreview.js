@@ -15,9 +15,13 @@ function addUp(transfers, choose) {
 /** @param {api.Clearing} c */
 function drawTotals(c) {
   const own = listOwnTransfers(c).filter((x) => x.state !== "do_not_pay" && x.peer !== c.region);
+  const earlier = own.filter((x) => c.unconfirmed?.includes(x));
+  const month = own.filter((x) => !earlier.includes(x));
   const sides = [
-    { name: t("本区应付", "To pay"), transfers: own.filter((x) => !x.incoming) },
-    { name: t("本区应收", "To collect"), transfers: own.filter((x) => x.incoming) },
+    { name: t("本区应付", "To pay"), transfers: month.filter((x) => !x.incoming) },
+    { name: t("本区应收", "To collect"), transfers: month.filter((x) => x.incoming) },
+    { name: t("其他月份应付", "To pay for other months"), transfers: earlier.filter((x) => !x.incoming) },
+    { name: t("其他月份应收", "To collect for other months"), transfers: earlier.filter((x) => x.incoming) },
   ].filter((side) => side.transfers.length > 0);
   if (sides.length === 0)
     return h("p", {}, t("本区没有应付或应收的划款。", "This region has nothing to pay or collect."));
@@ -69,8 +73,8 @@ function describeStep(c) {
       "A transfer cannot be paid yet. Press Download the list to see why.",
     ),
     match: t(
-      "银行划款后，请上传其对账单。如该笔款项所在的行被跳过，请填写其行号后重新上传。",
-      "When the bank has moved the money, upload its statement. If the payment's row is skipped, upload it again with that row's number.",
+      "银行划款后，请上传其对账单。如该笔款项所在的行被跳过，请填写其行号后重新上传。如清单在交给银行之前丢失，请再次点击“下载付款清单”；得不到副本的，请在“更多”的“付款指令”中取消该指令，再下载新的清单。",
+      "When the bank has moved the money, upload its statement. If the payment's row is skipped, upload it again with that row's number. If a list was lost before the bank got it, press Download the list again. If that offers no copy, cancel the order under More, and download a new list.",
     ),
     do_not_pay: t(
       "请勿支付“不得付款的批次”，处理方法见该表。",

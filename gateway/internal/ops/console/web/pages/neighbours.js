@@ -24,9 +24,6 @@ let search = ""; // It is not in the address, because an operator might type a p
 /** @param {number} ms */
 const formatAnswer = (ms) => (ms ? `${ms} ms` : t("无数据", "no data"));
 
-/** A peer sends nothing while it is idle. @param {api.Neighbour} n */
-const formatHeard = (n) => (!n.heard && n.pay.level === "good" ? t("空闲", "Idle") : formatAgo(n.heard));
-
 /** @type {(n: api.Neighbour) => [string, string][]} */
 function listFacts(n) {
   /** @type {Record<string, string>} */
@@ -41,7 +38,7 @@ function listFacts(n) {
   };
   return [
     [t("问题在哪一方", "Source of the fault"), words[n.fault ?? ""] ?? "—"],
-    [t("最近联络", "Last contact"), formatHeard(n)],
+    [t("最近联络", "Last contact"), formatAgo(n.heard)],
     [t("待确认报文", "Unacknowledged messages"), String(n.waiting)],
     [t("近一小时响应", "Response time, last hour"), formatAnswer(n.traffic.answer_ms)],
     [t("上周同时段", "A week ago"), formatAnswer(n.traffic.last_week_ms)],
@@ -119,7 +116,7 @@ const drawRow = (n) => [
     h("small", {}, n.region, n.province && ` · ${say(n.province)}`),
   ],
   [drawJudgement(n.pay), hasProblem(n) && drawContact(n.region)],
-  formatHeard(n),
+  formatAgo(n.heard),
   String(n.waiting),
   formatAnswer(n.traffic.answer_ms),
 ];

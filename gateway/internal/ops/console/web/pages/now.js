@@ -21,18 +21,35 @@ function sumUp(o) {
   const down = open.filter((n) => n.pay.level === "down");
   const good = open.filter((n) => n.pay.level === "good").length;
   const count = t(`${open.length} 个对端统筹区中 ${good} 个正常`, `Healthy peers: ${good} of ${open.length}`);
-  if (o.alarms > 0 && down.length === 0) {
+  if (o.kafka.level === "down" && open.length > 0)
+    return [
+      "down",
+      t("本区可以支付，跨区支付可能失败", "Citizens can pay here, but payments with peers may fail"),
+      say(o.kafka.why),
+    ];
+  if (down.length > 0) {
+    const who = down.length === 1 ? down[0]?.name : t(`${down.length} 个统筹区`, `${down.length} peers`);
+    return ["down", t(`本区可以支付，与${who}的支付中断`, `Citizens can pay here, but not with ${who}`), count];
+  }
+  if (o.alarms > 0) {
     const headline = t(
       `可以支付，但有 ${o.alarms} 项资金告警未处理`,
       `Citizens can pay, but money alarms are open: ${o.alarms}`,
     );
     return ["warn", headline, count];
   }
-  if (good === open.length) return ["good", t("参保人可以正常支付", "Citizens can pay"), count];
-  if (down.length === 0)
+  if (open.some((n) => n.pay.level === "warn"))
     return ["warn", t("本区可以支付，跨区支付需留意", "Citizens can pay here, but a peer needs attention"), count];
-  const who = down.length === 1 ? down[0]?.name : t(`${down.length} 个统筹区`, `${down.length} peers`);
-  return ["warn", t(`本区可以支付，与${who}的支付中断`, `Citizens can pay here, but not with ${who}`), count];
+  const fault = o.troubles.find((trouble) => trouble.level === "down");
+  if (fault)
+    return ["warn", t("可以支付，但有故障需要处理", "Citizens can pay, but a fault needs action"), say(fault.title)];
+  if (good < open.length)
+    return [
+      "unknown",
+      t("本区可以支付，部分对端尚未检测", "Citizens can pay here, but some peers are not checked yet"),
+      count,
+    ];
+  return ["good", t("参保人可以正常支付", "Citizens can pay"), count];
 }
 
 /** @type {(name: string, href: string, j: api.Judgement) => HTMLElement} */

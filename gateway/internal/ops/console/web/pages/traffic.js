@@ -150,6 +150,7 @@ function drawReasons(r) {
 
 const nameHere = () => t("对端账户在本区支付", "Paid here by peers' accounts");
 const nameElsewhere = () => t("本区账户在对端支付", "Paid elsewhere by our accounts");
+const nameEarlierDays = () => t("以往业务日的退费和更正", "Refunds and corrections for earlier days");
 
 /** @param {api.PeerTotals} x */
 const drawPeerTotals = (x) => [
@@ -162,6 +163,7 @@ const drawPeerTotals = (x) => [
       `Refunded ${formatMoney(x.refunded)} · Captures and refunds: ${formatCount(x.movements)}`,
     ),
   ),
+  Number(x.earlier_days) !== 0 && h("small", {}, `${nameEarlierDays()} ${formatMoney(x.earlier_days)}`),
 ];
 
 /** @param {api.TrafficReport} r */
@@ -261,6 +263,7 @@ function listReportRows(r) {
       [t("扣款和退费笔数", "Captures and refunds"), x.movements],
       [paid, x.paid],
       [refunded, x.refunded],
+      [nameEarlierDays(), Number(x.earlier_days)],
     ]);
   const { today, chart } = r;
   const partial = today.counting || today.incomplete || today.missing_nodes || chart.counting;
