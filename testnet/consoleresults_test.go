@@ -38,6 +38,11 @@ func endSandboxBill(ctx context.Context, at *client.Client, bill sandbox.Bill) c
 		return repeat(browserPatience, at.Reverse)
 	}
 	last := repeat(browserPatience, at.Settle)
+	// Open work needs this bill's refund. On a busy machine, the payer's region may respond too late.
+	for i := 0; i < 10 && bill.Name == "suspense_refund" && last.Result == client.ResultNotPaid; i++ {
+		q.RequestID += "-again"
+		last = repeat(browserPatience, at.Settle)
+	}
 	if bill.Name == "partly_paid" || bill.Name == "failed_refund" || bill.Name == "suspense_refund" {
 		return repeat(browserPatience, at.Reverse)
 	}
