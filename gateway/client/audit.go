@@ -90,6 +90,9 @@ type AuditHold struct {
 	Unattributed bool `json:"unattributed,omitempty"`
 	// CarriedOver is the part that was drawn from top-ups of earlier years. It does not count in the quota of Year.
 	CarriedOver int64 `json:"carried_over,omitempty"`
+	// Excess is the part that the wallet lacked after a restore or a correction. It counts in the quota of Year, and a
+	// refund returns it before CarriedOver.
+	Excess int64 `json:"excess,omitempty"`
 
 	Checked   bool      `json:"checked"`             // its limits were checked: it counts from CheckedAt
 	CheckedAt time.Time `json:"checked_at,omitzero"` // stamp of that entry

@@ -237,6 +237,13 @@ func sumHeldTwice(movements []*client.AuditMovement, at int) int64 {
 	return sum
 }
 
+// countInYear returns how much of the amount that a hold uses counts in the quota of its year. A hold uses this year's
+// top-ups first, then earlier ones, and then its excess.
+func countInYear(h *client.AuditHold, used int64) int64 {
+	ofYear := max(0, h.Amount-h.CarriedOver-h.Excess)
+	return min(used, ofYear) + min(h.Excess, max(0, used-ofYear-h.CarriedOver))
+}
+
 // checkAccountLimits checks I-7 for the limits of an account: annual quota, visit limit and retained floor, at every
 // moment.
 func (b *regionBooks) checkAccountLimits(a *account) {
@@ -245,11 +252,10 @@ func (b *regionBooks) checkAccountLimits(a *account) {
 	for _, e := range limitEvents(a.holds) {
 		h := e.hold
 		visit := h.VisitRegion + " " + h.VisitID
-		ofYear := max(0, h.Amount-h.CarriedOver) // a hold uses this year's money first
-		if h.CheckedAt.Before(b.imported.wallets[h.GrantID]) {
-			ofYear = 0 // A correction may have replaced the years with which the hold was checked.
+		// A later correction may have replaced the years with which the hold was checked.
+		if !h.CheckedAt.Before(b.imported.wallets[h.GrantID]) {
+			years[h.Year] += countInYear(h, used[h.ID]+e.gain) - countInYear(h, used[h.ID])
 		}
-		years[h.Year] += min(used[h.ID]+e.gain, ofYear) - min(used[h.ID], ofYear)
 		used[h.ID] += e.gain
 		visits[visit] += e.gain
 		if !e.begin || b.isCheckLost(h) {

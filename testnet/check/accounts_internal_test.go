@@ -28,3 +28,14 @@ func TestOnlyAReplacementIsHeldTwice(t *testing.T) {
 		}
 	}
 }
+
+// TestRefundReturnsTheExcessFirst (R-16, I-7): a hold keeps its money of an earlier year until its excess is refunded.
+func TestRefundReturnsTheExcessFirst(t *testing.T) {
+	t.Parallel()
+	h := &client.AuditHold{Amount: 9238, CarriedOver: 466, Excess: 2586}
+	for used, want := range map[int64]int64{9238: 8772, 7222: 6756, 6652: 6186, 6300: 6186, 100: 100, 0: 0} {
+		if got := countInYear(h, used); got != want {
+			t.Errorf("%d of %d fen count in the year, want %d", got, used, want)
+		}
+	}
+}

@@ -258,7 +258,7 @@ func (a *StateExport) writeHolds(v ledger.View) error {
 			LimitedBy: string(h.LimitedBy), Code: string(h.Code), Checked: h.Checked, CheckedAt: h.CheckedAt,
 			PlacedAt: h.Placed, EndedAt: h.Ended, DecideBy: h.DecideBy,
 			Refunded: h.Refunded.Fen(), Refunding: h.Refunding.Fen(), Unattributed: h.Account == "" && h.Amount > 0,
-			CarriedOver: sumCarriedOver(h),
+			CarriedOver: sumCarriedOver(h), Excess: findExcess(h),
 		}
 		if h.State == hold.Captured {
 			if line.Returns, failed = returnsOf(v, h.ID); failed != nil {
@@ -287,6 +287,14 @@ func sumCarriedOver(h *ledger.HoldRecord) int64 {
 		}
 	}
 	return sum
+}
+
+// findExcess returns 0 for a hold that has no money of earlier years, because all of that hold counts in its year.
+func findExcess(h *ledger.HoldRecord) int64 {
+	if sumCarriedOver(h) == 0 {
+		return 0
+	}
+	return h.Amount.Less(ledger.SumYears(h.QuotaYears)).Fen()
 }
 
 func returnsOf(v ledger.View, holdID string) ([]client.AuditReturn, error) {
