@@ -34,7 +34,7 @@ func readReason(q *http.Request, needed bool) (string, error) {
 	valid := err == nil && utf8.ValidString(text)
 	text = strings.Join(strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " ")
 	if valid && needed && text == "" && q.Header.Get(admin.ReasonHeader) != "" { // the caller knows how to send one
-		return "", refuseInvalid("This needs a reason. Enter one, such as a case number.", "此操作需要理由，请填写理由，如工单号。")
+		return "", refuseInvalid("Give a reason, such as a case number.", "请填写理由，如工单号。")
 	}
 	if !valid || needed && text == "" || utf8.RuneCountInString(text) > admin.ReasonMax {
 		return "", refuseInvalid(
