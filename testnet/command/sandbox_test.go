@@ -231,7 +231,8 @@ func playWalletCalls(ctx context.Context, page string, shanghai topology.Node) e
 // also matches the 429 for a second bill on an account that does not respond.
 var overtaken = regexp.MustCompile(
 	`got .*(region_unreachable|no_leader|timeout|requested|capturing|releasing|expired)|want capturing, got captured|` +
-		`want slow core system: requested, got slow core system: done|^pay: .*got 429 rate_limited`)
+		`want slow core system: requested, got slow core system: done|^pay: .*got 429 rate_limited|` +
+		`^got \{[^}]*"code":"rate_limited"`)
 
 // visit is one bill on its way. It uses plain HTTP, since the client would repeat a 502.
 type visit struct {
