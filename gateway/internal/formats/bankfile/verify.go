@@ -341,8 +341,8 @@ func (r *reader) completePeriod(s *Statement) error {
 			return &spreadsheet.RowError{Row: b.Row, Reason: bilingual.Format(
 				"the day %s is outside the period in the title", "日期%s不在标题的起止日期之内", b.Day,
 			), Fix: bilingual.Format(
-				"export the statement again, or map the column with the day of booking as date",
-				"请重新导出对账单，或把记账日期所在的列映射为 date")}
+				"export the statement again, with a column 记账日期 for the day of booking",
+				"请重新导出对账单，并包含“记账日期”列")}
 		}
 		first, last = min(cmp.Or(first, b.Day), b.Day), max(last, b.Day)
 	}

@@ -285,8 +285,8 @@ func (c Cell) Amount() (money.Amount, error) {
 	a, err := c.SignedAmount()
 	switch {
 	case c.isNegated && a > 0:
-		return 0, c.refuse("the amount has no minus sign, although the mapping says that outflows have one",
-			"映射规定支出为负数，该金额却没有负号").
+		return 0, c.refuse("the amount has no minus sign, although outflows were said to have one",
+			"已确认支出为负数，该金额却没有负号").
 			advise("check whether the row is a refund", "请核对本行是否为退款")
 	case c.isNegated:
 		return -a, err

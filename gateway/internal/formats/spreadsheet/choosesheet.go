@@ -81,8 +81,8 @@ func openSheets(b book, o Options, others *otherSheets) ([]*Table, error) {
 		case o.Sheet != "" && !strings.EqualFold(s.Name, o.Sheet), o.Sheet == "" && decision == mapping.Skip:
 			others.names, others.skipped = append(others.names, name), append(others.skipped, decideOn(s.Name, mapping.Skip))
 		case len(tables) == sheetsMax:
-			return nil, fileError("it has more than 256 sheets: select one with --sheet",
-				"工作表超过256个：请用 --sheet 指定其一")
+			return nil, fileError("it has more than 256 sheets: save the one with the list as a file of its own",
+				"工作表超过256个：请把所需的工作表另存为单独的文件")
 		default:
 			t, err := openSheet(b, s, o)
 			if err != nil {
@@ -145,8 +145,8 @@ func (t *Table) checkSheet(s sheet) error {
 	}
 	for i, text := range append(slices.Clip(s.notes), t.about.Sheet) {
 		if e := t.judgeNote(text, i == len(s.notes)); e != nil {
-			return t.doubt(fileError("in the name, a text box or the page header of sheet %s, %s: %s",
-				"工作表%s的名称、文本框或页眉页脚中，%s：%s", name, e.Reason, e.Fix), e.Question)
+			return t.doubt(bilingual.Format("in the name, a text box or the page header of sheet %s, %s",
+				"工作表%s的名称、文本框或页眉页脚中，%s", name, e.Reason), e.Fix, e.Question)
 		}
 	}
 	return nil
@@ -156,15 +156,15 @@ func (t *Table) checkSheet(s sheet) error {
 func (t *Table) checkOtherSheet(other *Table) error {
 	a, b := quoteName(t.about.Sheet), quoteName(other.about.Sheet)
 	if other.hasListLike(t) {
-		return &DoubtError{
-			Questions: []*mapping.Question{askSheet(t.about.Sheet, other.about.Sheet)}, Mapping: t.options.Mapping.Clone(),
-			cause: fileError("several sheets have a list, %s and %s: read one at a time with --sheet NAME",
-				"有多个工作表包含数据（%s、%s）：请用 --sheet 名称 逐个读取", a, b),
-		}
+		e := t.doubt(bilingual.Format("several sheets have a list, %s and %s", "有多个工作表包含数据（%s、%s）", a, b),
+			bilingual.Format("read one at a time with --sheet NAME", "请用 --sheet 名称 逐个读取"),
+			askSheet(t.about.Sheet, other.about.Sheet))
+		e.Mapping = t.options.Mapping.Clone()
+		return e
 	}
 	if e := t.judgeUnit(other.otherUnit.name); e != nil {
-		return t.doubt(fileError("row %d of sheet %s gives the unit %s: %s", "工作表%[2]s第%[1]d行注明单位为%[3]s：%[4]s",
-			other.otherUnit.row, b, other.otherUnit.name, e.Fix), e.Question)
+		return t.doubt(bilingual.Format("row %d of sheet %s gives the unit %s", "工作表%[2]s第%[1]d行注明单位为%[3]s",
+			other.otherUnit.row, b, other.otherUnit.name), e.Fix, e.Question)
 	}
 	return nil
 }

@@ -131,10 +131,11 @@ func (r Row) CodeOf(name, word string) (string, error) {
 	if _, brackets := splitBrackets(fold(word)); len(brackets) > 0 {
 		reason = bilingual.Format("the text in brackets may change the meaning of the value", "括号中的文字可能改变该值的含义")
 	}
-	e := cell.Refuse(reason,
-		bilingual.Format("map the value, or write one of: %s", "请映射该值，或改填：%s", strings.Join(listed, ", ")))
+	accepted := strings.Join(listed, ", ")
+	e := cell.Refuse(reason, bilingual.Format("write one of: %s", "请改填：%s", accepted))
 	if word != "" && cell.column != nil && r.mayShow(word) {
 		if e.Question = cell.column.askCode(fold(word)); e.Question != nil {
+			e.Fix = bilingual.Format("map the value, or write one of: %s", "请映射该值，或改填：%s", accepted)
 			e.Found = bilingual.Text{EN: quoteName(word), ZH: quoteName(word)}
 		}
 	}

@@ -74,7 +74,7 @@ func (t *Table) findHeader() error {
 		}
 	}
 	if top < 0 {
-		t.problem = cmp.Or(t.checkWrongFile(), t.layout.missingError(0))
+		t.problem = cmp.Or(t.checkWrongFile(), fileError("%s; %s", "%s；%s", t.layout.describeMissing(0), t.layout.fixMissing()))
 		return nil
 	}
 	title, header := t.ahead[:top], t.ahead[top:top+height]
@@ -117,7 +117,7 @@ func (t *Table) checkHeader() error {
 		}
 	}
 	if !l.isComplete() {
-		return cmp.Or(t.checkWrongFile(), t.doubt(l.missingError(t.about.HeaderRow), missing...))
+		return cmp.Or(t.checkWrongFile(), error(t.doubt(l.describeMissing(t.about.HeaderRow), l.fixMissing(), missing...)))
 	}
 	for _, u := range l.used {
 		if u.at < 0 {
@@ -173,10 +173,10 @@ func (t *Table) checkTwins(u *usedColumn) error {
 		if second.index >= 0 && second.heading != first.heading && u.Kind == Identifier && !hasRepeats(own) {
 			proposed = mapping.Ignore
 		}
-		both := fileError(
-			"columns %s and %s are both %s: choose one with a mapping, or move a second list below the first",
-			"%s列和%s列都是%s：请用映射选择其一；如为并排的两份名单，请上下排列", first.letters, second.letters, u.title())
-		return t.doubt(both, t.layout.askColumn(second, proposed, u))
+		return t.doubt(
+			bilingual.Format("columns %s and %s are both %s", "%s列和%s列都是%s", first.letters, second.letters, u.title()),
+			bilingual.Format("choose one with a mapping, or move a second list below the first", "请用映射选择其一；如为并排的两份名单，请上下排列"),
+			t.layout.askColumn(second, proposed, u))
 	}
 	return nil
 }
@@ -333,18 +333,26 @@ func (v *vocabulary) joinHeading(group, sub string) string {
 	return candidates[2]
 }
 
-// missingError says which columns the row lacks, with the headings that would do; row is 0 if none has any.
-func (l *layout) missingError(row int) error {
+// nameMissing names the columns that the header lacks, in Chinese by a heading that would do.
+func (l *layout) nameMissing() bilingual.Text {
 	var en, zh []string
 	for _, u := range l.used {
 		if u.isMissing() {
 			en, zh = append(en, u.Name), append(zh, append(u.Headings, u.Name)[0])
 		}
 	}
+	return bilingual.Text{EN: strings.Join(en, ", "), ZH: strings.Join(zh, "、")}
+}
+
+// describeMissing says which columns a row lacks. The row is 0 if none has any of them.
+func (l *layout) describeMissing(row int) bilingual.Text {
 	where := bilingual.Format("no header row was found", "没有找到表头")
 	if row > 0 {
 		where = bilingual.Format("the header in row %d is not complete", "第%d行的表头不完整", row)
 	}
-	return fileError("%s: missing %s; map a heading to it, or add the column %s",
-		"%s：缺少%[3]s；请把某个表头映射为该列，或添加该列", where, strings.Join(en, ", "), strings.Join(zh, "、"))
+	return bilingual.Format("%s: missing %s", "%s：缺少%s", where, l.nameMissing())
+}
+
+func (l *layout) fixMissing() bilingual.Text {
+	return bilingual.Text{EN: "map a heading to it, or add the column " + l.nameMissing().ZH, ZH: "请把某个表头映射为该列，或添加该列"}
 }

@@ -15,6 +15,7 @@ const answersMax = 50
 
 // DoubtError is an ErrFile that an answer can resolve. The questions about rows are in RowError.
 type DoubtError struct {
+	Reason    bilingual.Text // the cause, without the advice for a command that cannot ask
 	Questions []*mapping.Question
 	Mapping   mapping.Mapping // the decisions so far, with the header if it is known
 
@@ -27,14 +28,15 @@ func (e *DoubtError) Error() string { return strings.TrimPrefix(e.cause.Error(),
 // Unwrap returns the cause, which is an ErrFile.
 func (e *DoubtError) Unwrap() error { return e.cause }
 
-func (t *Table) doubt(cause error, questions ...*mapping.Question) error {
+func (t *Table) doubt(reason, fix bilingual.Text, questions ...*mapping.Question) *DoubtError {
 	questions = slices.DeleteFunc(questions, func(q *mapping.Question) bool { return q == nil })
-	return &DoubtError{Questions: questions, Mapping: t.makeMapping(), cause: cause}
+	cause := fileError("%s; %s", "%s；%s", reason, fix)
+	return &DoubtError{Reason: reason, Questions: questions, Mapping: t.makeMapping(), cause: cause}
 }
 
 // doubtFile makes the error of a heading or a note the error of the whole file.
 func (t *Table) doubtFile(e *RowError) error {
-	return t.doubt(fileError("%s", "%s", e.Describe()), e.Question)
+	return t.doubt(e.DescribeCause(), e.Fix, e.Question)
 }
 
 func (r *RowError) asking(q *mapping.Question) *RowError {

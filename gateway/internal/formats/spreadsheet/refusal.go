@@ -45,6 +45,14 @@ func (r *RowError) Error() string { return r.Describe().Join() }
 
 // Describe names the place, the cause and the fix.
 func (r *RowError) Describe() bilingual.Text {
+	if r.Fix.EN == "" {
+		return r.DescribeCause()
+	}
+	return bilingual.Format("%s; %s", "%s；%s", r.DescribeCause(), r.Fix)
+}
+
+// DescribeCause leaves out the fix, for a caller that asks the question instead.
+func (r *RowError) DescribeCause() bilingual.Text {
 	text := bilingual.Format("row %d", "第%d行", r.Row)
 	if r.rows.Count > 1 {
 		text = bilingual.Format("rows %s", "第%s行", r.rows.String())
@@ -58,9 +66,6 @@ func (r *RowError) Describe() bilingual.Text {
 	text = bilingual.Format("%s: %s", "%s：%s", text, r.Reason)
 	if r.Found.EN != "" {
 		text = bilingual.Format("%s (found: %s)", "%s（现为：%s）", text, r.Found)
-	}
-	if r.Fix.EN != "" {
-		text = bilingual.Format("%s; %s", "%s；%s", text, r.Fix)
 	}
 	return text
 }

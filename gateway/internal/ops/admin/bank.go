@@ -163,10 +163,14 @@ func parseStatement(ctx context.Context, in *admin.StatementUpload) (bankfile.St
 	return statement, nil, refusalError{out}
 }
 
+// listFileProblems gives no advice about a problem that has a question, because its answers are the fix.
 func listFileProblems(err error) []admin.FieldProblem {
 	rows, ok := errors.AsType[*bankfile.RowsError](err)
 	if !ok {
 		text, prefix := bilingual.Describe(err), spreadsheet.ErrFile.Error()+": "
+		if doubt, isDoubt := errors.AsType[*spreadsheet.DoubtError](err); isDoubt && len(doubt.Questions) > 0 {
+			text = doubt.Reason
+		}
 		return []admin.FieldProblem{{
 			Field: "file", Reason: strings.TrimPrefix(text.EN, prefix), ReasonZH: strings.TrimPrefix(text.ZH, prefix),
 		}}
@@ -174,6 +178,9 @@ func listFileProblems(err error) []admin.FieldProblem {
 	var all []admin.FieldProblem
 	for _, e := range rows.Rows[:min(len(rows.Rows), rowErrorsMax)] {
 		text := e.Describe()
+		if e.Question != nil {
+			text = e.DescribeCause()
+		}
 		all = append(all, admin.FieldProblem{Line: e.Row, Field: "file", Reason: text.EN, ReasonZH: text.ZH})
 	}
 	if rest := len(rows.Rows) - len(all); rest > 0 {
