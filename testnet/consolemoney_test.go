@@ -81,6 +81,13 @@ func (b *browser) refresh() {
 	b.await(`dispatchEvent(new Event("refresh"))`)
 }
 
+// checkWords looks for commands, mappings, entries' IDs and regions' codes in the page's messages.
+func (b *browser) checkWords() {
+	b.t.Helper()
+	b.await(`![...document.querySelectorAll("main :is(.note, .summary, td p)")].some(e => ` +
+		`/gateway |--[a-z]|映射|\bb-[0-9a-f]{16}|\b(110000|310000|350100)\b(?!-)/.test(e.textContent))`)
+}
+
 // book adds a row to the bank's statement.
 func (c *clerk) book(direction, amount, serial, account, remark string) {
 	own := topology.BankAccount("110000").Number
@@ -93,6 +100,7 @@ func (c *clerk) approve(texts ...string) {
 	c.await(`$("#step-approve [data-act=approve]:disabled")`)
 	c.wang.refresh()
 	c.wang.see("#step-approve", texts...)
+	c.wang.checkWords()
 	c.wang.act("#step-approve", "approve", "已核对")
 	c.wang.see("#step-approve", "没有待复核")
 	c.refresh()
@@ -161,6 +169,7 @@ func (c *clerk) wantList(total string, isCopy bool) {
 		c.await(`$("#copy") && savedAs == ""`)
 		c.click("#copy")
 	}
+	defer c.checkWords()
 	if total == "" {
 		c.see("#step-list", "未生成文件")
 		return
@@ -185,6 +194,7 @@ func TestBankStatementInBrowser(t *testing.T) {
 	c.book(debit, "987654.32", "B1", payee, "异地就医清算")
 	c.uploadStatement(c.statement)
 	c.see("#step-upload", debit)
+	c.checkWords()
 	c.takePictures("money-question")
 	c.click("#wrong-file")
 	c.await(`!$("#answers") && !$("#statement").value`)
@@ -233,7 +243,7 @@ func TestBankStatementInBrowser(t *testing.T) {
 	c.uploadStatement(c.statement)
 	c.approve("新增 2 笔")
 	c.wantList("", false)
-	c.see("main", "银行注明“退汇”", "来自统筹区 "+c.january.Peer, "退回：如 "+january+"-1")
+	c.see("main", "银行注明“退汇”", "来自福州的账户 "+payee, "退回：如 "+january+"-1")
 	c.see(c.decide("B5", "other"), "请先向银行核实")
 	c.enterValue(c.decide("B6", "return", february+"-1")+"input", "input", "5.00")
 	c.takePictures("money-return")
@@ -249,7 +259,9 @@ func TestBankStatementInBrowser(t *testing.T) {
 	c.wantList("80.00", false)
 	c.see("#step-list", february)
 
+	c.see("#step-review", "如清单在交给银行之前丢失", "取消该指令")
 	c.cancelAndUndo()
+	c.decideAfterRepayment()
 	c.click("#forget")
 	c.uploadStatement(c.statement)
 	c.await(`$("#answers")`)
@@ -293,4 +305,21 @@ func (c *clerk) cancelAndUndo() {
 	c.takePicture("money-orders")
 	c.undo("撤回确认")
 	c.wantList("240.00", true)
+}
+
+// decideAfterRepayment uploads a statement with two equal fees under one serial number and a month's total. It also has
+// a debit of a transfer with canceled orders, and a return from an unknown account.
+func (c *clerk) decideAfterRepayment() {
+	x := c.february
+	c.uploadStatement(fmt.Sprintf("记账日期,支出,收入,流水号,对方账号,摘要\n%[1]s,1.50,,B8,,手续费\n%[1]s,1.50,,B8,,手续费\n"+
+		"%[1]s,160.00,,B9,,%[2]s\n%[1]s,,33.00,B10,7700000000000002,退汇\n本月累计,163.00,33.00,,,\n", c.today, x.Reference))
+	c.approve("共 4 笔流水：新增 2 笔", "B10")
+	options := c.decide("B9", "payment") + "select"
+	c.await(`(orders => orders.length > 2 && /^未付的指令.*-3$/.test(orders[0]) && orders.slice(1).every(o => `+
+		`o.startsWith("已取消的指令")))([...$(%q).options].map(o => o.text).filter(o => o.includes(%q)))`, options, x.Reference+"-")
+	c.takePictures("money-repaid")
+	c.enterValue(options, "change", x.Reference+"-3")
+	c.decide("B10", "other")
+	c.submit("B9", "B10")
+	c.await(`!$("main").innerText.includes("指令超额")`)
 }

@@ -132,7 +132,7 @@ func TestBankCommands(t *testing.T) {
 	bj.want("Nothing can be reversed", "clearing reverse b-0 --reason wrong")
 	bj.want("Done: reverse a match", "clearing reverse --reason wrong "+reference)
 	entry := bj.want(`b-\w+`, "clearing show")
-	bj.want("(?s)付至统筹区 310000.*因为操作员已撤回.*assign "+entry+"=payment:"+reference, "clearing show --lang zh")
+	bj.want("(?s)付至.+的账户.*因为操作员已撤回.*assign "+entry+"=payment:"+reference, "clearing show --lang zh")
 	bj.want("no file was written|! COPY", "clearing instruct --out", path("open.csv"))
 	bj.want("Done", "clearing assign --reason checked "+entry+"=other "+reference+"-1=cancel")
 	bj.want("(?s)orders.*"+reference+"-1 [^\n]*canceled", "clearing show --all")

@@ -29,8 +29,8 @@ type Clearing struct {
 	// Returnable lists, by the ID of an open entry, the 20 most similar payments that it can return. Each is a debited
 	// order or a received transfer, with the amount that has moved.
 	Returnable map[string][]BankShare `json:"returnable,omitempty"`
-	// NextStep is dispute, overordered, decide, instruct, copied, possibly_paid, differs, held, match, do_not_pay,
-	// wait_for_payee, wait_for_clearing or none. More values may be added.
+	// NextStep is dispute, overordered, decide, instruct, copied, possibly_paid, differs, held, short, match,
+	// do_not_pay, wait_for_payee, wait_for_clearing or none. More values may be added.
 	NextStep string `json:"next_step,omitempty"`
 }
 

@@ -79,7 +79,7 @@ func describeRisks(book *bank.Book, s ledger.BankStep, e *ledger.BankEntry, t *l
 	if t == nil {
 		return all
 	}
-	order, cancels := bank.NameOrder(s.Transfer, s.Order), s.Freed > 0 && !t.Incoming
+	order, peer, cancels := bank.NameOrder(s.Transfer, s.Order), book.NameRegion(t.Peer), s.Freed > 0 && !t.Incoming
 	add(confirmsCopy(book, s, t),
 		"WARNING: transfer %s may have been on a copy of its list. You confirm that the copy was not paid.",
 		"注意：划款 %s 可能出过清单副本。批准即确认该副本未付。", s.Transfer)
@@ -90,18 +90,18 @@ func describeRisks(book *bank.Book, s ledger.BankStep, e *ledger.BankEntry, t *l
 		"The assumed order %s is canceled. Every debit for this transfer must be matched, and no order may be pending.",
 		"取消推定指令 %s。该划款的每笔扣款须均已匹配，且银行没有待执行的指令。",
 		order)
-	add(s.Dismissed != "", "WARNING: the entry %s, which counts as other business, may be this order's debit.",
-		"注意：已认定为其他业务的流水 %s 可能就是该指令的扣款。", s.Dismissed)
+	add(s.Dismissed != "", "WARNING: the entry %q, which counts as other business, may be this order's debit.",
+		"注意：已认定为其他业务的流水 %q 可能就是该指令的扣款。", book.FindSerial(s.Dismissed))
 	add(cancels && !s.Assumed && t.Book.SumOrdered() < t.Amount, "Up to ¥%s can be paid again.", "最多 ¥%s 可再次支付。", s.Freed)
 	add(cancels && s.Assumed, "¥%s enters the assumed order, because a copy or a lost list may have paid it again. It is "+
 		"ordered again only when that order is canceled too.",
 		"¥%s 转入推定指令，因为可能已按副本或丢失的清单再次支付。取消该推定指令之后，才会再次列入清单。", s.Freed)
-	add(cancels && !t.Received.Stands(), "The payee %s has not confirmed the transfer.", "收款方 %s 尚未确认到账。", t.Peer)
-	add(cancels && t.Received.Stands(), "WARNING: the payee %s has confirmed the transfer.", "注意：收款方 %s 已确认到账。", t.Peer)
+	add(cancels && !t.Received.Stands(), "The payee %s has not confirmed the transfer.", "收款方%s尚未确认到账。", peer)
+	add(cancels && t.Received.Stands(), "WARNING: the payee %s has confirmed the transfer.", "注意：收款方%s已确认到账。", peer)
 	add(cancels && e.ID != "" && !s.Foreign, "The return comes from the payee's account %q.", "退回来自收款方账户 %q。", e.Account)
 	add(s.Foreign && (cancels || e.Amount == s.Amount || e.Incoming),
-		"WARNING: the entry %q has the account %q, which does not belong to %s.", "注意：流水 %q 的对方账号 %q 不属于 %s。", e.Serial,
-		e.Account, t.Peer)
+		"WARNING: the entry %q has the account %q, which does not belong to %s.", "注意：流水 %q 的对方账号 %q 不属于%s。", e.Serial,
+		e.Account, peer)
 	add(s.Foreign && cancels, "Funding from a third party is no return.", "财政拨款不是退回。")
 	add(s.Fee > 0, "WARNING: ¥%s is recorded as the bank's fee, and so has not reached the payee.",
 		"注意：¥%s 记为银行手续费，视为收款方未收到。", s.Fee)
@@ -116,7 +116,7 @@ func describeRisks(book *bank.Book, s ledger.BankStep, e *ledger.BankEntry, t *l
 	return all
 }
 
-func describeMark(m *ledger.BankMark, t *ledger.OwnTransfer) admin.Words {
+func describeMark(book *bank.Book, m *ledger.BankMark, t *ledger.OwnTransfer) admin.Words {
 	how := say("paid", "已付款")
 	if m.Received {
 		how = say("received", "已收款")
@@ -124,8 +124,8 @@ func describeMark(m *ledger.BankMark, t *ledger.OwnTransfer) admin.Words {
 	if m.Reversed {
 		how = say("no longer %s", "撤回“%s”", how)
 	}
-	return say("¥%s %s, from %s to %s, bank reference %q", "¥%s %s，%s → %s，银行流水号 %q", t.Amount, how, t.From, t.To,
-		m.Serial)
+	return say("¥%s %s, from %s to %s, bank reference %q", "¥%s %s，%s → %s，银行流水号 %q", t.Amount, how,
+		book.NameRegion(t.From), book.NameRegion(t.To), m.Serial)
 }
 
 func beginBankSummary(c *ledger.BookBank, round string) *admin.ActSummary {
@@ -247,9 +247,8 @@ func adviseKeep(book *bank.Book, c *ledger.BookBank) []admin.Words {
 		return nil
 	}
 	return []admin.Words{say("A transfer still lacks its bank entry. If a skipped row has paid it, as a batch or "+
-		"together with a fee, match the file again and keep that row, with --keep ROW or in the form of the Money page. "+
-		"Give its number as the spreadsheet shows it.",
-		"仍有划款未见银行流水。如某个被跳过的行已支付该划款（如批量付款，或连同手续费一并扣款），请填写它在表格中的行号后重新上传；命令行加 --keep 行号。")}
+		"together with a fee, match the file again, and give the number of the row to keep as the spreadsheet shows it.",
+		"仍有划款未见银行流水。如某个被跳过的行已支付该划款（如批量付款，或连同手续费一并扣款），请再次匹配该文件，并按表格中的行号指明需要保留的行。")}
 }
 
 // summarizeBank lists the decisions, or else the entries. Its facts name each transfer that is not simply paid.
@@ -279,9 +278,9 @@ func (r Reader) summarizeBank(c *ledger.BookBank) (*admin.ActSummary, error) {
 	var marks []item
 	for _, m := range c.Marks {
 		if t := transfers[m.Transfer]; t != nil && len(c.Entries)+len(c.Steps) == 0 {
-			marks = append(marks, item{t.Amount, describeMark(&m, t)})
+			marks = append(marks, item{t.Amount, describeMark(book, &m, t)})
 		} else if t != nil && c.Kind != ledger.BookMatch {
-			sums = append(sums, describeMark(&m, t))
+			sums = append(sums, describeMark(book, &m, t))
 		}
 	}
 	s := beginBankSummary(c, round)
@@ -304,8 +303,8 @@ func (r Reader) summarizeDisputed(c *ledger.AcceptSettlement) (*admin.ActSummary
 		"This region's transfer becomes payable with the center's amount, and the settlement's days count as cleared. The "+
 			"gateway does not make up for a wrong amount, so agree on that with the federation authority first.",
 		"批准后本统筹区的划款按清算中心所列金额支付，其业务日记为已清算。网关不会补回差额，请先与联盟办公室商定。"),
-		say("WARNING: this region's check has found a fault (%s). See gateway clearing show.",
-			"注意：本统筹区核对发现问题（%s），详见 gateway clearing show。", c.Fault),
+		say("WARNING: this region's check has found a fault (%s). See the clearing report.",
+			"注意：本统筹区核对发现问题（%s），详见清算单。", c.Fault),
 		say("A day that the settlement omits stays uncleared, and can enter a later settlement. Do not pay it outside the "+
 			"gateway, or it may be paid twice.",
 			"结算单遗漏的业务日仍列为未清算，可能计入以后的结算单。请勿在网关之外支付，以免重复付款。")), kinds), err

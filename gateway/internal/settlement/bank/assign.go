@@ -52,10 +52,13 @@ func (k *booking) decide(d admin.BankDecision) error {
 			})
 		}
 	}
-	if e == nil || e.SumOpen() == 0 {
-		return reject("%.64q is no open bank entry. Give an ID (b-…) that gateway clearing show lists as open. To "+
-			"change a decision, first reverse the entry.",
-			"%.64q 不是待处理的银行流水。请填写 gateway clearing show 中待处理流水的编号（b-…）。如需更改决定，请先冲正该流水。", d.ID)
+	if e == nil {
+		return reject("%.64q is no open bank entry. Give an ID (b-…) that gateway clearing show lists as open.",
+			"%.64q 不是待处理的银行流水。请填写 gateway clearing show 中待处理流水的编号（b-…）。", d.ID)
+	}
+	if e.SumOpen() == 0 {
+		return reject("The entry %q is no longer open. To change its match or decision, first reverse it.",
+			"流水 %q 已不再待处理。如需更改其匹配或认定，请先冲正该流水。", e.Serial)
 	}
 	switch k.releaseUndecided(e); d.As {
 	case admin.AsPayment:
@@ -113,9 +116,9 @@ func (k *booking) assignShare(e *ledger.BankEntry, s admin.BankShare, alone bool
 	ordered, number := k.findOrder(s.ID)
 	t := cmp.Or(ordered, k.transfers[s.ID])
 	if t == nil || t.Incoming != e.Incoming || !t.IsPayable() || e.Day <= ledger.FindMonthEnd(t.Of.Month) {
-		return reject("The entry %s cannot pay %.64q. Name a payable transfer or order that has the entry's direction, and "+
-			"whose month had ended by %s.", "流水 %s 不能计入 %.64q。请指明收付方向相同、可以付款、且所属月份在 %s 之前已结束的划款或指令。",
-			e.ID, s.ID, e.Day)
+		return reject("The entry %q cannot pay %.64q. Name a payable transfer or order that has the entry's direction, and "+
+			"whose month had ended by %s.", "流水 %q 不能计入 %.64q。请指明收付方向相同、可以付款、且所属月份在 %s 之前已结束的划款或指令。",
+			e.Serial, s.ID, e.Day)
 	}
 	orders, unpaid := listUnpaid(t)
 	if ordered != nil {
@@ -130,14 +133,14 @@ func (k *booking) assignShare(e *ledger.BankEntry, s admin.BankShare, alone bool
 	}
 	switch exact, isCut := findUnpaid(t, amount), alone && s.Amount == "" && amount < e.SumOpen(); {
 	case err != nil || amount <= 0 || amount > e.SumOpen():
-		return reject("The entry %s has %s left, so it cannot give %.32s to %s. State each amount, such as 250.00.",
-			"流水 %s 尚余 %s 元，不能把 %.32s 元计入 %s。请写明每笔划款的金额，如 250.00。",
-			e.ID, e.SumOpen(), cmp.Or(s.Amount, amount.String()), s.ID)
+		return reject("The entry %q has %s left, so it cannot give %.32s to %s. State each amount, such as 250.00.",
+			"流水 %q 尚余 %s 元，不能把 %.32s 元计入 %s。请写明每笔划款的金额，如 250.00。",
+			e.Serial, e.SumOpen(), cmp.Or(s.Amount, amount.String()), s.ID)
 	case ordered != nil || unpaid == 0 || len(t.Book.Orders) == 1:
 	case isCut || exact == 0 && amount != unpaid:
-		return reject("The transfer %s has several orders, and the entry %s fits no unpaid one. Name its order. For a "+
+		return reject("The transfer %s has several orders, and the entry %q fits no unpaid one. Name its order. For a "+
 			"payment that was sent twice, name the original order.",
-			"划款 %s 有多条指令，流水 %s 与未付指令的金额均不符。请指明其指令；重复发出的付款，请指明原指令。", s.ID, e.ID)
+			"划款 %s 有多条指令，流水 %q 与未付指令的金额均不符。请指明其指令；重复发出的付款，请指明原指令。", s.ID, e.Serial)
 	case exact > 0:
 		orders = []int{exact}
 	}
@@ -164,9 +167,9 @@ func (b *Book) sumReturnable(t *ledger.OwnTransfer, order int, back *ledger.Bank
 func (k *booking) assignReturn(e *ledger.BankEntry, id, stated string) error {
 	t, number := k.findOrder(id)
 	if t = cmp.Or(t, k.transfers[id]); t == nil || k.sumReturnable(t, number, e) <= 0 {
-		return reject("The entry %s cannot return %.64q. Name an order, or at the payee a transfer, whose payment is "+
+		return reject("The entry %q cannot return %.64q. Name an order, or at the payee a transfer, whose payment is "+
 			"matched and precedes this entry. If the payment is part of a batch, first keep that row and assign it.",
-			"流水 %s 不能作为 %.64q 的退回。请指明付款已匹配且早于该流水的指令（收款方指明划款）。如付款属于批量扣款，请先保留该行并计入。", e.ID, id)
+			"流水 %q 不能作为 %.64q 的退回。请指明付款已匹配且早于该流水的指令（收款方指明划款）。如付款属于批量扣款，请先保留该行并计入。", e.Serial, id)
 	}
 	paid := k.sumReturnable(t, number, e)
 	amount := min(e.SumOpen(), paid)
@@ -176,11 +179,11 @@ func (k *booking) assignReturn(e *ledger.BankEntry, id, stated string) error {
 		return refuse("The bank may still debit %s for the order %s. First match that debit, or cancel the unpaid rest.",
 			"银行仍可能扣款 %s 元（指令 %s）。请先匹配该笔扣款，或取消未付的部分。", t.Book.SumUnpaid(number), id)
 	case amount == paid && fee != 0:
-		return reject("The entry %s returns the whole payment. Leave out the fee.", "流水 %s 退回了全部付款，请勿填写手续费。", e.ID)
+		return reject("The entry %q returns the whole payment. Leave out the fee.", "流水 %q 退回了全部付款，请勿填写手续费。", e.Serial)
 	case err != nil || fee < 0 || fee > paid-amount || stated == "" && amount < paid && !t.Incoming:
-		return reject("The entry %s is %s less than the payment of %s. State how much of that the bank has kept as a fee. "+
+		return reject("The entry %q is %s less than the payment of %s. State how much of that the bank has kept as a fee. "+
 			"State 0 if the payee has kept all of it.",
-			"流水 %s 比付款少 %s 元（%s）。请写明其中银行扣收的手续费；如差额全部留在收款方，请填 0。", e.ID, paid-amount, id)
+			"流水 %q 比付款少 %s 元（%s）。请写明其中银行扣收的手续费；如差额全部留在收款方，请填 0。", e.Serial, paid-amount, id)
 	}
 	if k.lower(t); number > 0 {
 		o := &t.Book.Orders[number-1]
@@ -201,14 +204,17 @@ func (k *booking) cancel(id string) error {
 	} else if t != nil {
 		unpaid = k.sumAssumed(t)
 	}
+	if t == nil {
+		return reject("%.64q is no order. Give an order's ID from gateway clearing show --all.",
+			"%.64q 不是付款指令。请填写 gateway clearing show --all 所列的指令编号。", id)
+	}
 	if unpaid == 0 {
-		return reject("%.64q is no unpaid order. Give an order's ID from gateway clearing show --all. An order that was "+
-			"debited is canceled by assigning its return.",
-			"%.64q 不是未付的指令。请填写 gateway clearing show --all 所列的指令编号。已扣款的指令须通过认定其退回流水来取消。", id)
+		return reject("%s is no unpaid order. An order that was debited is canceled by recording its return.",
+			"%s 不是未付的指令。已扣款的指令须通过认定其退回流水来取消。", id)
 	}
 	if debit := k.findOpenDebit(t); debit != "" {
-		return refuse("The open entry %s may have paid the order %s. First say what that entry is.",
-			"待处理流水 %s 可能已支付指令 %s。请先说明该流水的性质。", debit, id)
+		return refuse("The open entry %q may have paid the order %s. First say what that entry is.",
+			"待处理流水 %q 可能已支付指令 %s。请先说明该流水的性质。", k.FindSerial(debit), id)
 	}
 	if k.lower(t); number > 0 {
 		t.Book.Orders[number-1].CanceledAfter = len(t.Book.Orders)

@@ -4,6 +4,9 @@
 // An order records each payment that the bank may make, and an allocation gives a part of a bank entry to a transfer.
 // A statement allocates only what is certain, and operators decide about the rest. Nothing but their cancellation of an
 // order makes money payable again.
+//
+// The command line and the Money page show the same messages. These therefore name an entry by its serial number and a
+// region by its name, and name a command only about an ID that somebody has typed.
 package bank
 
 import (
@@ -152,6 +155,19 @@ func (b *Book) findAccount(region federation.Region) federation.BankAccount {
 	}
 	return federation.BankAccount{}
 }
+
+// NameRegion returns a region's name in the directory, or else its code.
+func (b *Book) NameRegion(region federation.Region) string {
+	if b.in.Directory != nil {
+		if m, listed := b.in.Directory.Member(region); listed {
+			return m.Name
+		}
+	}
+	return string(region)
+}
+
+// FindSerial returns the bank's serial number of a stored entry, by which a clerk knows it.
+func (b *Book) FindSerial(id string) string { return cmp.Or(b.entries[id], new(ledger.BankEntry)).Serial }
 
 func (b *Book) readAccounts() error {
 	if b.in.Directory == nil {

@@ -2,7 +2,10 @@ package bank_test
 
 import (
 	"bytes"
+	"fmt"
 	"io"
+	"regexp"
+	"strings"
 	"testing"
 
 	"gongji/gateway/client/admin"
@@ -12,6 +15,7 @@ import (
 	"gongji/gateway/internal/settlement/bank"
 	"gongji/gateway/internal/settlement/clearing"
 	"gongji/gateway/internal/simtest/countrytest"
+	"gongji/internal/bilingual"
 )
 
 // TestOwnExportsAreNoStatements (R-39): no answer about columns can turn an export into payments.
@@ -61,5 +65,72 @@ func TestRestThatIsOtherBusinessIsListed(t *testing.T) {
 		if other := w.ReadStatement(fuzhou).OtherBusiness; len(other) != 1 || other[0].Amount != "3.00" {
 			t.Errorf("%+v", other)
 		}
+	})
+}
+
+// TestFeeOnTheWayIsMadeUp (R-39): a bank keeps 2.00 of a transfer. Both regions follow their next steps, and then have
+// nothing open.
+func TestFeeOnTheWayIsMadeUp(t *testing.T) {
+	t.Parallel()
+	withDebt(t, func(w *countrytest.Country, reference string) {
+		m := &month{Country: w}
+		w.WantList(fuzhou, "400.00")
+		w.Must(w.Match(beijing, beijing, entry("1", fuzhou, 398_00, reference)))
+		m.book(entry("1", beijing, -400_00, reference))
+		w.Work(five...)
+		w.WantList(beijing, "398.00")
+		wantText(w, clearing.FindNextStep(w.ReadStatement(beijing)), "ask the payer to pay the difference")
+		wantText(w, clearing.FindNextStep(w.ReadStatement(fuzhou)), "pay the difference", "as other business")
+
+		m.book(entry("2", beijing, -2_00, reference))
+		takeAdvice(w, fuzhou, "2", admin.AsOther)
+		w.Must(w.Match(beijing, beijing, entry("2", fuzhou, 2_00, reference)))
+		w.Work(five...)
+		w.WantState(fuzhou, beijing, "confirmed 400.00")
+		w.WantList(fuzhou, "")
+		w.WantList(beijing, "2.00")
+		paid := w.ReadStatement(fuzhou)
+		if paid.NextStep != "none" || len(paid.OtherBusiness) != 1 || paid.OtherBusiness[0].Amount != "2.00" {
+			t.Errorf("next step %s, other business %+v", paid.NextStep, paid.OtherBusiness)
+		}
+		if x := w.FindTransfer(beijing, fuzhou); x.Issue != "" || x.Settled != "400.00" {
+			t.Errorf("the payee has %+v", x)
+		}
+	})
+}
+
+var commandWords = regexp.MustCompile(`gateway [a-z]|--[a-z]|\bb-[0-9a-f]{16}`)
+
+// wantPageWords fails if a message names a command or an entry's ID, which the Money page does not show.
+func wantPageWords(w *countrytest.Country, messages ...any) {
+	w.T.Helper()
+	if text := fmt.Sprint(messages...); commandWords.MatchString(text) || strings.Contains(text, "%!") {
+		w.T.Fatalf("a message names %q: %s", commandWords.FindString(text), text)
+	}
+}
+
+// TestMessagesUseThePagesWords (R-27): a clerk reads the names of regions and the bank's serial numbers.
+func TestMessagesUseThePagesWords(t *testing.T) {
+	t.Parallel()
+	withDebt(t, func(w *countrytest.Country, reference string) {
+		w.FindMember(beijing).Name = "北京"
+		w.PublishDirectory()
+		m := &month{Country: w}
+		w.WantList(fuzhou, "400.00")
+		matched := m.book(entry("S1", beijing, -403_00, reference), entry("S2", stranger, -7_00, ""))
+		open, leftOut := findOpenEntry(w, fuzhou, "S1"), w.TakeList(fuzhou).LeftOut
+		wantText(w, leftOut, "收款方北京", `待处理流水 "S1"`)
+		wantText(w, open.Help.Explanation, "北京的账户")
+		refusals := []error{
+			w.Decide(fuzhou, reference+"-1", admin.AsCancel), w.Decide(fuzhou, "S1", admin.AsReturn, reference+"-1"),
+			w.Decide(fuzhou, "S1", admin.AsPayment, reference+":500.00"),
+		}
+		w.Must(w.Decide(fuzhou, "S1", admin.AsOther))
+		for _, err := range append(refusals, w.Decide(fuzhou, open.ID, admin.AsOther)) {
+			wantText(w, err, `"S1"`)
+			wantPageWords(w, bilingual.Describe(err))
+		}
+		wantPageWords(w, matched.Facts, leftOut, open.Help.Explanation)
+		wantText(w, previewReversal(w, reference), "收款方北京尚未确认")
 	})
 }

@@ -72,7 +72,7 @@ func (b *Book) nameOtherSide(e *ledger.BankEntry) bilingual.Text {
 	}
 	for _, region := range lists.Keys(b.accounts) {
 		if b.isAccountOf(e.Account, region) {
-			return bilingual.Format("account %s of region %s", "统筹区 %[2]s 的账户 %[1]s", e.Account, region)
+			return bilingual.Format("account %s of %s", "%[2]s的账户 %[1]s", e.Account, b.NameRegion(region))
 		}
 	}
 	return bilingual.Format("account %s, which belongs to no member", "非成员账户 %s", e.Account)

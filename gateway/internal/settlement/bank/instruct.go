@@ -79,7 +79,7 @@ func (l *listing) plan(b *Book) (*ledger.Instruct, error) {
 }
 
 func (l *listing) leaveOut(t *ledger.OwnTransfer, en, zh string, args ...any) {
-	why := bilingual.Format("%s, %s to %s: %s", "%s，%s 元，收款方 %s：%s", t.Reference, t.Amount, t.Peer,
+	why := bilingual.Format("%s, %s to %s: %s", "%s，%s 元，收款方%s：%s", t.Reference, t.Amount, l.NameRegion(t.Peer),
 		bilingual.Format(en, zh, args...))
 	l.list.LeftOut = append(l.list.LeftOut, admin.Words(why))
 }
@@ -88,14 +88,14 @@ func (l *listing) leaveOut(t *ledger.OwnTransfer, en, zh string, args ...any) {
 func (b *Book) explainHold(t *ledger.OwnTransfer) bilingual.Text {
 	switch debit := b.findOpenDebit(t); {
 	case !t.IsPayable():
-		return bilingual.Format("It must not be paid yet. See gateway clearing show.", "暂不得付款，请查看 gateway clearing show。")
+		return bilingual.Format("It must not be paid yet. The clearing report says why.", "暂不得付款，原因见清算单。")
 	case t.Received.Stands():
 		return bilingual.Format("The payee has already confirmed it. Match a bank statement. If the money has not arrived, "+
-			"the payee must run gateway clearing reverse.",
-			"收款方已确认到账，请匹配银行对账单。如款项并未到账，须由收款方执行 gateway clearing reverse。")
+			"the payee must withdraw its confirmation.",
+			"收款方已确认到账，请匹配银行对账单。如款项并未到账，须由收款方撤回确认。")
 	case debit != "":
-		return bilingual.Format("The open entry %s may be its payment. Say what it is with gateway clearing assign.",
-			"待处理流水 %s 可能就是该划款。请用 gateway clearing assign 说明其性质。", debit)
+		return bilingual.Format("The open entry %q may be its payment. First decide what that entry is.",
+			"待处理流水 %q 可能就是该划款。请先认定该流水的性质。", b.FindSerial(debit))
 	case b.sumAssumed(t) > 0 && b.MayHaveCopy(t):
 		return bilingual.Format("It may already have been paid from a copy or a lost list. Match the statements of all "+
 			"paying accounts since %s. If the bank has neither paid nor received such an order, confirm that by canceling "+
@@ -123,7 +123,7 @@ func (l *listing) addTransfer(t *ledger.OwnTransfer) error {
 	if t.Paid.Stands() {
 		if issue, _ := findIssue(t); issue != "" || l.isLate(t, l.list.At) {
 			l.leaveOut(t, "It counts as paid, but its entries or orders differ, or the payee has not confirmed it in time. "+
-				"Ask the bank, and see gateway clearing show.", "已记为已付，但其流水或指令不符，或收款方未按时确认。请向银行核实，并查看 gateway clearing show。")
+				"Ask the bank.", "已记为已付，但其流水或指令不符，或收款方未按时确认。请向银行核实。")
 		}
 		return nil
 	}
@@ -201,7 +201,7 @@ func (l *listing) addRow(t *ledger.OwnTransfer, number int) {
 		if debt.Incoming && debt.Peer == t.Peer && debt.IsPayable() && debt.SumSettled() < debt.Amount &&
 			(debt.Of.Month < t.Of.Month || l.isLate(debt, l.list.At)) {
 			text := bilingual.Format("The payee %s of order %s still owes this region %s for %s (%s).",
-				"收款方 %s（指令 %s）尚欠本统筹区 %s 元，属于 %s（%s）。", t.Peer, NameOrder(t.Reference, number),
+				"收款方%s（指令 %s）尚欠本统筹区 %s 元，属于 %s（%s）。", l.NameRegion(t.Peer), NameOrder(t.Reference, number),
 				debt.Amount-debt.SumSettled(), ledger.FormatMonth(debt.Of.Month), debt.Reference)
 			l.list.Warnings = append(l.list.Warnings, admin.Words(text))
 		}

@@ -84,12 +84,12 @@ func newMatching(k *booking, s *bankfile.Statement) *matching {
 func (m *matching) checkStatement(keep []int) error {
 	switch {
 	case m.findAccount(m.in.Self).Number == "":
-		return refuse("The directory has no bank account for this region. Ask the federation authority to add it with "+
-			"gateway directory alias.", "目录中没有本统筹区的银行账户，请联盟办公室用 gateway directory alias 补录。")
+		return refuse("The directory has no bank account for this region. Ask the federation authority to add it.",
+			"目录中没有本统筹区的银行账户，请联盟办公室补录。")
 	case m.s.Account != "" && !m.isAccountOf(m.s.Account, m.own...):
 		return reject("Row %d: the statement is for account %s, but this region clears through account %s. Export that "+
-			"statement, or ask the federation authority to run gateway directory alias --add-account.",
-			"第 %d 行：该对账单属于账户 %s，而本统筹区的清算账户是 %s。请导出清算账户的对账单，或请联盟办公室用 gateway directory alias --add-account 补录。",
+			"statement, or ask the federation authority to add the account to the directory.",
+			"第 %d 行：该对账单属于账户 %s，而本统筹区的清算账户是 %s。请导出清算账户的对账单，或请联盟办公室把该账户补录到目录中。",
 			m.s.AccountRow, m.s.Account, strings.Join(m.accounts[m.in.Self], ", "))
 	case len(keep) > EntriesMax:
 		return reject("At most %d rows can be kept at a time. Name fewer.", "每次最多保留 %d 行，请减少行数。", EntriesMax)

@@ -250,6 +250,6 @@ func TestCancellationNamesADismissedDebit(t *testing.T) {
 		w.Reverse(fuzhou, id)
 		w.Reverse(fuzhou, id)
 		wantText(w, w.WantList(fuzhou, "").LeftOut, "has no list")
-		wantText(w, previewReversal(w, reference), "WARNING: the entry "+id)
+		wantText(w, previewReversal(w, reference), `WARNING: the entry "1", which counts as other business`)
 	})
 }

@@ -134,6 +134,7 @@ func (o *office) collect() {
 
 func (o *office) payList() {
 	list := o.TakeList(o.payer)
+	wantPageWords(o.Country, list.LeftOut, list.Warnings)
 	for _, row := range list.Payments {
 		o.tell("list %s has %s over %s, copy %t", row.List, row.Order, row.Amount, list.Copy)
 		o.copies[row.List] = o.copies[row.List] || list.Copy

@@ -3,6 +3,7 @@ package bank
 // This file undoes matches and decisions.
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -29,13 +30,14 @@ func (o *Office) PlanReversal(ctx context.Context, id string) (*ledger.BookBank,
 			err = k.reverseEntry(k.entries[id])
 		case k.transfers[id] != nil:
 			err = k.reverseTransfer(k.transfers[id])
+		default:
+			return reject("Nothing can be reversed for %.64q. Give a transfer's reference, the ID of a bank entry (b-…) or "+
+				"that of a canceled order, as gateway clearing show --all lists them.",
+				"%.64q 没有可冲正的内容。请按 gateway clearing show --all 所列，填写划款参考码、银行流水编号（b-…）或已取消指令的编号。", id)
 		}
 		if err == nil && len(k.changed)+len(k.touched) == 0 {
-			return reject("Nothing can be reversed for %.64q. Give a transfer's reference, the ID of a bank entry (b-…) or "+
-				"that of a canceled order, as gateway clearing show --all lists them. A payment stays as long as its return "+
-				"or its order's cancellation does.",
-				"%.64q 没有可冲正的内容。请按 gateway clearing show --all 所列，填写划款参考码、银行流水编号（b-…）或已取消指令的编号。"+
-					"付款已被退回或其指令已取消的，须先冲正该退回或取消。", id)
+			return reject("Nothing can be reversed for %q. A payment stays as long as its return or its order's "+
+				"cancellation does.", "%q 没有可冲正的内容。付款已被退回或其指令已取消的，须先冲正该退回或取消。", cmp.Or(k.FindSerial(id), id))
 		}
 		return err
 	})

@@ -78,6 +78,13 @@ var steps = []step{
 		"请执行 gateway clearing instruct --out FILE，查看划款暂不能支付的原因。",
 	},
 	{
+		"short",
+		hasTransfer(isShort),
+		"A transfer has arrived only in part. Run gateway clearing match FILE with a current bank statement. If a bank " +
+			"has kept a fee, ask the payer to pay the difference with the same reference.",
+		"有划款只收到一部分。请用最新的银行对账单执行 gateway clearing match FILE。如差额是银行扣收的手续费，请付款方用同一参考码补足。",
+	},
+	{
 		"match",
 		hasTransfer(lacksEntry),
 		"When the bank has moved the money, run gateway clearing match FILE with its statement. If that skips the " +
@@ -95,8 +102,11 @@ var steps = []step{
 	{
 		"wait_for_payee",
 		hasTransfer(func(x admin.ClearingTransfer) bool { return x.State == admin.TransferPaid }),
-		"Wait for the payee to confirm the transfer. If it does not, ask the payee and the bank where the money is.",
-		"请等待收款方确认到账。如迟迟未确认，请向收款方和银行查询款项去向。",
+		"Wait for the payee to confirm the transfer. If it does not, ask the payee and the bank where the money is. If " +
+			"the bank confirms that a fee was deducted on the way, pay the difference with the same reference, and record " +
+			"that debit as other business.",
+		"请等待收款方确认到账。如迟迟未确认，请向收款方和银行查询款项去向。如银行确认途中扣收了手续费，请用同一参考码补足差额，" +
+			"并将该笔扣款认定为其他业务。",
 	},
 	{
 		"wait_for_clearing",
@@ -173,7 +183,13 @@ func isHeldBack(x admin.ClearingTransfer) bool {
 
 // needsInquiry leaves out a transfer that is paid in parts, unless this region has confirmed all of it.
 func needsInquiry(x admin.ClearingTransfer) bool {
-	return x.Issue != "" && (x.Issue != ledger.IssuePartial || x.Settled == x.Amount)
+	return x.Issue != "" && (x.Issue != ledger.IssuePartial || x.Settled == x.Amount) && !isShort(x)
+}
+
+// isShort reports whether this region lacks a part of a transfer that the payer has confirmed in full. Until then, the
+// payer may be paying in parts.
+func isShort(x admin.ClearingTransfer) bool {
+	return x.Incoming && x.Issue == ledger.IssuePartial && x.Paid.Reference != ""
 }
 
 // lacksEntry reports whether this region has yet to match its side of a transfer with another region.

@@ -53,7 +53,9 @@ function makeHeaders() {
 export function explainRefusal(text) {
   try {
     const problem = JSON.parse(text);
-    return t(problem.detail_zh, problem.detail) || text;
+    // An approval request stores its refusal, whose text must therefore stay the same in all releases.
+    const report = t("“资金”页面", " the Money page");
+    return t(problem.detail_zh, problem.detail)?.replace(/ gateway clearing show(?=[,.，。])/, report) || text;
   } catch {
     return text.slice(0, 200);
   }

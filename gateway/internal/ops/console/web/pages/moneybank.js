@@ -29,12 +29,12 @@ export const listSums = (s) => [{ yuan: s.payable }, { yuan: s.receivable }, { y
 export const listOwnTransfers = (c) =>
   [...(c.unconfirmed ?? []), ...(c.rounds ?? []).flatMap((r) => r.transfers)].filter((x) => x.reference);
 
-/** @type {(id: string, effect: string, label?: string) => Cell} */
-const offerReversal = (id, effect, label = t("冲正", "Undo")) => ({
+/** @type {(item: { id: string, serial?: string }, effect: string, label?: string) => Cell} */
+const offerReversal = ({ id, serial }, effect, label = t("冲正", "Undo")) => ({
   control: drawAct({
     name: "reverse",
     label,
-    subject: id,
+    subject: serial ?? id,
     effect,
     path: "/admin/v1/clearing/reverse",
     body: JSON.stringify({ id, only_undo: true }),
@@ -87,7 +87,7 @@ function tabulateTransfers(c) {
   /** @type {(region: string, x: api.ClearingTransfer, isPeer?: boolean) => string} */
   const nameSide = (region, x, isPeer) =>
     isPeer && x.peer && x.peer !== region
-      ? t(`${nameRegion(x.peer)}（承继 ${region}）`, `${nameRegion(x.peer)} (for ${region})`)
+      ? t(`${nameRegion(x.peer)}（承继${nameRegion(region)}）`, `${nameRegion(x.peer)} (for ${nameRegion(region)})`)
       : nameRegion(region);
   const effect = t(
     "撤回本统筹区的手工确认。请先向银行核实款项确未划转。",
@@ -116,7 +116,7 @@ function tabulateTransfers(c) {
       { id: x.round },
       { id: x.reference ?? "" },
       { yuan: x.settled },
-      isConfirmedByHand(x) ? offerReversal(x.reference ?? "", effect, t("撤回确认", "Withdraw")) : "—",
+      isConfirmedByHand(x) ? offerReversal({ id: x.reference ?? "" }, effect, t("撤回确认", "Withdraw")) : "—",
     ]),
     urgent: true,
     below:
@@ -164,7 +164,7 @@ function tabulateOrders(own) {
   );
   /** @type {(o: api.BankOrder, x: api.ClearingTransfer) => Cell[]} */
   const describe = (o, x) => {
-    if (o.state === "canceled") return [{ level: "off", text: t("已取消", "Canceled") }, offerReversal(o.id, effect)];
+    if (o.state === "canceled") return [{ level: "off", text: t("已取消", "Canceled") }, offerReversal(o, effect)];
     if (o.state === "paid") return [{ level: "good", text: t("已付", "Paid") }, "—"];
     if (o.assumed && x.copied)
       return [
@@ -236,7 +236,7 @@ export function tabulateBank(c) {
         ([e.transfer ?? e.remark, e.label].join(" ").trim() || "—") +
         (e.fee ? t("，手续费 ", ", fee ") + formatMoney(e.fee) : ""),
     },
-    e.why === "returned" ? t("已退回", "Returned") : offerReversal(e.id, effect),
+    e.why === "returned" ? t("已退回", "Returned") : offerReversal(e, effect),
   ];
   // An undecided return of release 0.4.0 is also open. Reversing it would call it other business.
   const allocated = own.flatMap((x) => x.entries ?? []).filter((e) => !entries.some((o) => o.id === e.id && !o.whole));

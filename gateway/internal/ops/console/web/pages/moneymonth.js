@@ -238,7 +238,7 @@ function drawUpload() {
       ),
       drawField(
         t(
-          "另需处理的行在表格中的行号，如批量付款或退回（可选）",
+          "需要保留的其他行在表格中的行号，如批量付款或退回（可选）",
           "Spreadsheet numbers of other rows to keep, such as a batch or a return (optional)",
         ),
         "keep",
