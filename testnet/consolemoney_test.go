@@ -105,6 +105,10 @@ func (c *clerk) approve(texts ...string) {
 	c.wang.see("#step-approve", "没有待复核")
 	c.refresh()
 	c.see("#step-approve", "没有待复核")
+	if shown, err := runAction(c.browser, chromedp.Evaluate[string](`document.querySelector("main").innerText`)); err != nil ||
+		strings.Contains(shown, "已提请复核") {
+		c.t.Fatalf("the page still calls the request waiting: %v: %s", err, shown)
+	}
 }
 
 // decide presses one of an open entry's choices, adds its targets, and returns the selector of its controls.

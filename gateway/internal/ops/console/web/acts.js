@@ -30,15 +30,13 @@ const listedWithin = 5e3;
 /** When this tab has made an approval request, by its path. @type {Map<string, number>} */
 const requested = new Map();
 
-/** @param {string} path */
-export const noteRequested = (path) => requested.set(path, Date.now());
+export const sayRequested = () =>
+  t("已提请复核，等待另一人批准或驳回。", "The request is waiting for another person's decision.");
 
 /** Says that a call to this path is waiting for approval, or returns "". @param {string} path */
-export function explainRequested(path) {
+function explainRequested(path) {
   const isWaiting = state.overview?.requested?.includes(path) || Date.now() - (requested.get(path) ?? 0) < listedWithin;
-  return isWaiting
-    ? t("已提请复核，等待另一人批准或驳回。", "The request is waiting for another person's decision.")
-    : "";
+  return isWaiting ? sayRequested() : "";
 }
 
 /** @param {Act} act */
@@ -193,7 +191,7 @@ async function performAct(act, reason) {
   act.done?.();
   let outcome = t("：已执行。", ": done.");
   if (answer?.expires_in_seconds) {
-    noteRequested(act.path);
+    requested.set(act.path, Date.now());
     outcome = t("：已提交申请。", ": the request was submitted.");
   }
   if (answer?.state === "done" && answer.summary?.only_permits) {

@@ -113,6 +113,10 @@ const terms = new Map(
     alarm: "告警",
     irregular: "异常项",
     cancelled_capture: "已取消支付的扣款",
+    shortfall: "短款",
+    claim: "追索",
+    suspense: "退费挂账",
+    core_lacks: "核心系统缺失",
   }),
 );
 

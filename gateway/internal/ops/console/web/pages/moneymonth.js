@@ -1,6 +1,6 @@
 // The finance office's month in steps: review, download the list, upload the statement, approve.
 
-import { drawOffers, drawSummary, explainRequested, noteRequested } from "../acts.js";
+import { drawOffers, drawSummary, sayRequested } from "../acts.js";
 import { Answer, callNode } from "../api.js";
 import { h } from "../dom.js";
 import { drawField, drawForm, drawGuarded, drawNote, drawSection, explainObstacle } from "../parts.js";
@@ -140,7 +140,6 @@ async function sendStatement(mapping) {
     if (mapping) localStorage.setItem(mappingKey, mapping);
     statement = "";
     findInput()?.form?.reset();
-    if (!answer.title) noteRequested(matchPath);
     return answer.title ? { done: answer } : {};
   } catch (error) {
     const refused = /** @type {api.Problems | undefined} */ (/** @type {Error} */ (error).cause);
@@ -175,7 +174,7 @@ function uploadStatement(values) {
 }
 
 /** A statement's text is never searched for links. @type {(level: string, text: string) => HTMLElement} */
-const drawQuote = (level, text) => drawNote(level, h("span", {}, text));
+const drawQuote = (level, text) => drawNote(level, h("span", {}, text.charAt(0).toUpperCase() + text.slice(1)));
 
 function dropStatement() {
   statement = "";
@@ -222,7 +221,8 @@ function drawMatch(m) {
   ];
 }
 
-function drawUpload() {
+/** @param {boolean} isRequested an uploaded statement is waiting for approval */
+function drawUpload(isRequested) {
   const forget = () => {
     localStorage.removeItem(mappingKey);
     redraw();
@@ -251,7 +251,7 @@ function drawUpload() {
           "button",
           { id: "match", type: "submit" },
           t("上传并匹配", "Upload and match"),
-          explainWait(match) || explainRequested(matchPath),
+          explainWait(match) || (isRequested ? sayRequested() : ""),
         ),
         localStorage.getItem(mappingKey) &&
           h(
@@ -302,6 +302,7 @@ function drawApprovals(work) {
 
 /** @type {(c: api.Clearing, work: api.Work) => HTMLElement} */
 export function drawMonth(c, work) {
+  const isRequested = listRequests(work).some((item) => item.target === matchPath);
   /** @type {(id: string, title: string, body: Child) => HTMLElement} */
   const drawStep = (id, title, body) => h("div.card", { id: `step-${id}` }, h("h3", {}, title), body);
   return drawSection(
@@ -314,7 +315,7 @@ export function drawMonth(c, work) {
         "div.cards",
         {},
         drawStep("list", t("1. 下载付款清单", "1. Download the payment list"), drawDownload()),
-        drawStep("upload", t("2. 上传银行对账单", "2. Upload the bank statement"), drawUpload()),
+        drawStep("upload", t("2. 上传银行对账单", "2. Upload the bank statement"), drawUpload(isRequested)),
       ),
       drawStep("approve", t("3. 复核", "3. Approve"), drawApprovals(work)),
     ),
