@@ -57,6 +57,7 @@ func TestRunbooksBehindProxyInBrowser(t *testing.T) {
 	b := startBrowser(t)
 	checkManualWithoutSession(b, n.desk.Admin)
 	checkManualSearch(b, n.desk.Admin)
+	checkLabelsAreExplained(b, n.desk.Admin)
 	checkAPIManual(b, proxy+"/api/"+n.desk.ID)
 
 	t.Log("a session belongs to one prefix")
@@ -79,13 +80,15 @@ func TestRunbooksBehindProxyInBrowser(t *testing.T) {
 		t.Errorf("gateway watch does not show the contact:\n%s", out)
 	}
 
+	checkFindingIsFound(b)
+
 	t.Log("buttons say why they are disabled")
 	b.visit("neighbours")
 	b.act("#region-310000", "pause", "对方停机")
 	b.act("#region-310000", "reopen", "对方已恢复")
 	b.visit("work")
 	b.see(".guarded:has([data-act=approve]:disabled)", "须由另一人批准")
-	b.await(`$("[data-act=reject]:enabled") && $(".covered .runbook").hash.endsWith("operators.md")`)
+	b.await(`$("[data-act=reject]:enabled") && $(".covered .runbook").hash.endsWith("operators.md&at=dual-control")`)
 	b.takePictures("own-request")
 	n.enter(b, "zhao")
 	b.visit("neighbours")

@@ -3,7 +3,7 @@ package overview
 // This file shows the findings of the nodes as problems, so that the console has all that gateway status has.
 
 import (
-	"regexp"
+	"cmp"
 	"slices"
 	"strings"
 	"unicode"
@@ -27,8 +27,6 @@ var twinFindings = map[string][]string{
 	"the core system is unavailable":       {"core"},
 	"a member cannot be reached":           {"node_away"},
 }
-
-var citedRunbook = regexp.MustCompile(`docs/operations/([\w/-]+\.md)`)
 
 // reportFindings adds the leader's findings, and those that only other nodes have. It runs after all other steps.
 func (j *judge) reportFindings() {
@@ -84,8 +82,6 @@ func convertFinding(f admin.Finding) admin.Trouble {
 		title[0] = unicode.ToUpper(title[0])
 	}
 	t.Title, t.Do, t.Seen = say(string(title), f.What.ZH), f.Fix, f.Seen
-	if cited := citedRunbook.FindStringSubmatch(f.Fix.EN); cited != nil {
-		t.Manual = cited[1]
-	}
+	t.Manual = cmp.Or(findRunbook(f), t.Manual)
 	return t
 }

@@ -40,10 +40,15 @@ export function drawNodeState({ id, state: own }) {
 /** The address of a page of the manual. @type {(page: string, anchor?: string) => string} */
 export const linkManual = (page, anchor) => `#/manual?page=${page}${anchor ? `&at=${encodeURIComponent(anchor)}` : ""}`;
 
+/** Returns the page and the anchor that a problem names. @type {(manual: string) => [string, string | undefined]} */
+export function locateRunbook(manual) {
+  const [page = "", anchor] = manual.split("#");
+  return [page.startsWith("../") ? page.slice(3) : `operations/${page}`, anchor];
+}
+
 /** @param {api.Trouble} trouble */
 export function linkRunbook(trouble) {
-  const [page = "", anchor] = trouble.manual.split("#");
-  const href = linkManual(page.startsWith("../") ? page.slice(3) : `operations/${page}`, anchor);
+  const href = linkManual(...locateRunbook(trouble.manual));
   return h("a.button.runbook", { href, "aria-description": say(trouble.title) }, t("处理手册", "Runbook"));
 }
 

@@ -54,7 +54,7 @@ export function nameRegion(code) {
 /** @param {api.Step} step */
 export const nameOwner = (step) => say(step.who).replace(step.region, nameRegion).replace(" 的", "的");
 
-const terms = new Map(
+export const terms = new Map(
   Object.entries({
     payment: "支付",
     hold: "冻结",
@@ -64,7 +64,7 @@ const terms = new Map(
     backing_hold: "额度冻结",
     top_up: "追加额度",
     wallet_return: "额度退回",
-    grant: "共济关系",
+    grant: "授权",
     unknown_person: "查无此人",
     other_name: "姓名不符",
     number_changed: "证件号码已变更",
@@ -85,16 +85,12 @@ const terms = new Map(
     abandoning: "放弃中",
     undoing: "撤销中",
     refunded: "已退费",
-    partially_refunded: "部分退费",
-    returned: "已退回",
     failed: "失败",
     failing: "发送失败",
     pending: "待复核",
     waiting: "等待中",
     unknown: "未知",
     done: "完成",
-    refused: "被拒绝",
-    intended: "发起",
     hold_request: "冻结请求",
     hold_answer: "冻结响应",
     capture: "扣款指令",
@@ -125,6 +121,8 @@ const englishTerms = new Map(
   Object.entries({
     act: "approval request",
     asked: "requested",
+    top_up: "top-up",
+    cancelled_capture: "capture of a canceled payment",
     hold_answer: "hold response",
     enquiry: "inquiry",
     enquiry_answer: "inquiry response",

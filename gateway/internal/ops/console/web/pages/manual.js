@@ -168,9 +168,13 @@ async function loadPassages() {
 function listResults() {
   if (!passages.value) return [];
   const { zh, en } = passages.value;
-  const key = t("zh", "en") + search;
+  const findings = (state.overview?.troubles ?? [])
+    .filter(({ code }) => code.startsWith("check_")) // Only the nodes know the titles of their findings.
+    .map(({ title, manual }) => ({ ...title, manual }));
+  const key = t("zh", "en") + search + JSON.stringify(findings);
   if (key !== results.key) {
-    results = { key, found: state.english ? searchManual(en, zh, search) : searchManual(zh, en, search) };
+    const [own, other] = state.english ? [en, zh] : [zh, en];
+    results = { key, found: searchManual(own, other, search, findings) };
   }
   return results.found;
 }

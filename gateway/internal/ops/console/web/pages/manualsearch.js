@@ -1,5 +1,8 @@
 // The search of the manual's whole text. It runs in the browser, so what an operator types is sent nowhere.
 
+import { locateRunbook } from "../parts.js";
+import { problemTitles } from "../problems_gen.js";
+
 /**
  * @typedef {import("./manual.js").ManualPage} ManualPage
  * @typedef {import("./manual.js").Part} Part
@@ -11,13 +14,16 @@
  * @property {string} text
  * @property {string} title of the item or row, if it begins with the names that it explains
  * @property {string[]} names that it explains, normalized
+ * @property {string[]} quoted the labels and terms that it sets off from its text, normalized
  * @property {string} normalized its text
+ * @property {string[]} [frame] the normalized text around the subject in a problem's title
+ * @typedef {{ zh: string, en: string, manual: string }} Problem a title with {} for its subject, and its runbook
  * @typedef {{ phrase: string, words: string[], names: string[] }} Query
  */
 
 /** These pages explain what the product prints. Other pages may use the same name for a field or a flag. */
-const explainingPage = /^(reference\/(alarms|errors|configuration)\.md|operations\/alerts\/)/;
-const ranks = { name: 80, pastedName: 70, lastName: 60, title: 40, phrase: 20, words: 10 };
+const explainingPage = /^(reference\/(alarms|errors|configuration|console)\.md|operations\/alerts\/)/;
+const ranks = { name: 80, pastedName: 70, lastName: 60, quoted: 50, title: 40, phrase: 20, titleWords: 15, words: 10 };
 const chineseWords = new Intl.Segmenter("zh", { granularity: "word" });
 const excerptLead = 40;
 const excerptMax = 320;
@@ -45,6 +51,16 @@ function splitBlock(part) {
 /** @type {(part: Part) => string[]} */
 const listCodes = (part) => (part.tag === "code" ? [readText(part)] : listChildren(part).flatMap(listCodes));
 
+/**
+ * The manual writes a label in italics in English, and in quotation marks in Chinese.
+ * @type {(part: Part) => string[]}
+ */
+function listQuoted(part) {
+  if (part.tag === "pre") return [];
+  if (part.tag === "em") return [readText(part)];
+  return (part.children ?? []).flatMap((c) => (typeof c === "string" ? (c.match(/“.+?”/g) ?? []) : listQuoted(c)));
+}
+
 /** The first cell of a row, or the bold text or code that begins an item. @type {(part: Part) => Part | undefined} */
 function findLead(part) {
   const first = part.children?.find((child) => typeof child !== "string" || child.trim());
@@ -58,10 +74,15 @@ function makePassage(page, section, item, part) {
   const text = readText(part).trim();
   const lead = item === 0 ? part : findLead(part);
   const title = lead ? readText(lead) : "";
-  const label = text.slice(title.length).match(/^ ?[(（](.*?)[)）]/)?.[1] ?? ""; // an alarm's name in the console
+  const bracket = title.match(/（(.*)）$/) ?? text.slice(title.length).match(/^ ?[(（](.*?)[)）]/);
+  const label = bracket?.[1] ?? ""; // the name of an alarm or a role in the console
   const alerts = item === 0 ? (title.match(/Gongji[A-Z]\w+/g) ?? []) : [];
-  const names = [title, label, ...alerts, ...(lead ? listCodes(lead) : [])].filter(Boolean).map(normalize);
-  return { page, section, item, part, text, title, names, normalized: normalize(text) };
+  const spaced = page.page === "reference/alarms.md" ? title.replaceAll("_", " ") : ""; // its default name in English
+  const names = [title, label, spaced, ...alerts, ...(lead ? [...listCodes(lead), ...listQuoted(lead)] : [])]
+    .filter(Boolean)
+    .map(normalize);
+  const quoted = listQuoted(part).map(normalize);
+  return { page, section, item, part, text, title, names, quoted, normalized: normalize(text) };
 }
 
 /** @param {ManualPage} page */
@@ -75,6 +96,25 @@ export function listPassages(page) {
       item = 0;
     }
     return makePassage(page, section, item, part);
+  });
+}
+
+/**
+ * Returns the heading of each problem's runbook, under the problem's title.
+ * @type {(all: Passage[], problems: Problem[]) => Passage[]}
+ */
+function listRunbooks(all, problems) {
+  const headings = all.filter((p) => p.item === 0);
+  return problems.flatMap((problem) => {
+    const [page, anchor] = locateRunbook(problem.manual);
+    const heading = headings.find(
+      (p) => p.page.page === page && (!anchor || p.page.headings[p.section]?.anchors.includes(anchor)),
+    );
+    if (!heading) return [];
+    const words = heading.page.language === "zh" ? problem.zh : problem.en;
+    const title = words.replace("{}", "…");
+    const normalized = normalize(title);
+    return { ...heading, title, names: [normalized], normalized, frame: normalize(words).split("{}") };
   });
 }
 
@@ -92,13 +132,19 @@ function parseQuery(text) {
 }
 
 /** @type {(p: Passage, query: Query) => number} */
-function rankMatch({ names, normalized }, { phrase, words, names: pasted }) {
+function rankMatch({ names, quoted, normalized, frame }, { phrase, words, names: pasted }) {
   if (names.includes(phrase)) return ranks.name;
+  const [before, after] = frame ?? [];
+  if (before !== undefined && after !== undefined && phrase.startsWith(before) && phrase.endsWith(after)) {
+    return ranks.pastedName + (before + after).length / phrase.length; // The title that fits best comes first.
+  }
   if (names.some((name) => pasted.includes(name))) return ranks.pastedName;
   if (!words.every((word) => normalized.includes(word))) return 0;
   if (names.some((name) => name.endsWith(`.${phrase}`))) return ranks.lastName;
-  if (names.some((name) => words.every((word) => name.includes(word)))) return ranks.title;
-  return normalized.includes(phrase) ? ranks.phrase : ranks.words;
+  if (quoted.includes(phrase)) return ranks.quoted;
+  if (names.some((name) => name.includes(phrase))) return ranks.title;
+  if (normalized.includes(phrase)) return ranks.phrase;
+  return names.some((name) => words.every((word) => name.includes(word))) ? ranks.titleWords : ranks.words;
 }
 
 /** Breaks ties between equal matches. Decision records come last. @param {ManualPage} page */
@@ -110,14 +156,15 @@ function rankPage({ page }) {
 
 /**
  * Returns the best matches first. The other language adds only sections in which the reader's language has no match.
- * @type {(own: Passage[], other: Passage[], text: string) => Passage[]}
+ * The titles of problems and of the given findings lead to their runbooks.
+ * @type {(own: Passage[], other: Passage[], text: string, findings?: Problem[]) => Passage[]}
  */
-export function searchManual(own, other, text) {
+export function searchManual(own, other, text, findings = []) {
   const query = parseQuery(text);
   if (!query.phrase || query.words.length === 0) return [];
   /** @param {Passage[]} passages */
   const match = (passages) =>
-    passages
+    [...listRunbooks(passages, [...problemTitles, ...findings]), ...passages]
       .map((passage) => ({ passage, rank: rankMatch(passage, query) }))
       .filter(({ rank }) => rank > 0)
       .map((found) => ({ ...found, place: `${found.passage.page.page} ${found.passage.section}` }));
