@@ -109,10 +109,7 @@ export const terms = new Map(
     alarm: "告警",
     irregular: "异常项",
     cancelled_capture: "已取消支付的扣款",
-    shortfall: "短款",
-    claim: "追索",
-    suspense: "退费挂账",
-    core_lacks: "核心系统缺失",
+    suspense: "挂账款项",
   }),
 );
 
@@ -123,6 +120,7 @@ const englishTerms = new Map(
     asked: "requested",
     top_up: "top-up",
     cancelled_capture: "capture of a canceled payment",
+    suspense: "suspense item",
     hold_answer: "hold response",
     enquiry: "inquiry",
     enquiry_answer: "inquiry response",

@@ -5,7 +5,7 @@ import { h } from "../dom.js";
 import { drawCommand, drawField, drawForm, drawLongTable, drawNote, drawProgress, drawSection } from "../parts.js";
 import { hasManyPeers } from "../peers.js";
 import { readAddress, state, writeAddress } from "../state.js";
-import { formatMoney, formatTime, nameRegion, readClock, t } from "../words.js";
+import { formatMoney, formatTime, nameRegion, nameTerm, readClock, t } from "../words.js";
 import { drawCell, explainEntry, listSums, nameSums, tabulateBank, tabulateDisputes } from "./moneybank.js";
 import { drawMonth } from "./moneymonth.js";
 
@@ -154,11 +154,6 @@ function tabulateStopped(c) {
 /** @type {(c: api.Clearing) => Table[]} */
 function tabulateIrregular(c) {
   const words = new Map([
-    ["shortfall", t("短款", "Shortfall")],
-    ["claim", t("追索", "Claim")],
-    ["cancelled_capture", t("已取消支付的扣款", "Capture of a canceled payment")],
-    ["suspense", t("退费挂账", "Refund in suspense")],
-    ["core_lacks", t("核心系统缺失", "Lost by the core system")],
     ["open", t("未了结", "Open")],
     ["refunded", t("已退费", "Refunded")],
     ["paid", t("已付", "Paid")],
@@ -180,7 +175,7 @@ function tabulateIrregular(c) {
       i.id,
       nameRegion(i.peer),
       i.day,
-      words.get(i.kind) ?? i.kind,
+      nameTerm(i.kind),
       { yuan: i.amount },
       { level: i.state === "open" ? "down" : "good", text: words.get(i.state) ?? i.state },
     ]),
