@@ -89,8 +89,8 @@ func (s *Service) describeResult(v ledger.View, p *ledger.PaymentRecord) (admin.
 	return c.showWithOthers(v, result, p.Institution, p.Bill.ID)
 }
 
-// showWithOthers is showResult with a warning if other requests may have changed what is due. The title then has no
-// amounts. It never says what is due instead, because only a result can.
+// showWithOthers is showResult with a warning if other requests may have changed what is due, including those that a
+// restore has lost. The title then has no amounts. It never says what is due instead, because only a result can.
 func (c *billCall) showWithOthers(v ledger.View, r client.BillResult, institution, bill string) (admin.Result, error) {
 	payments, err := c.s.listSharesOfBill(v.Live(), institution, bill) // a lost archive must not stop the search
 	if c.payment != nil {
@@ -102,23 +102,27 @@ func (c *billCall) showWithOthers(v ledger.View, r client.BillResult, institutio
 		}
 	}
 	shown, name := showResult(c.Key.ID, r), resultNames[r.Result]
-	if c.mayBeOutdated(r, payments) {
+	history, unread := v.History()
+	if c.mayBeOutdated(r, payments) || isIncomplete(history) && (r.Result != client.ResultPaid || r.CashDue != "0.00") {
 		shown.Title = admin.Words{EN: name.text + " · " + checkOthers.text, ZH: name.textZH + " · " + checkOthers.textZH}
 		shown.Message.EN += " " + othersMayPay.text
 		shown.Message.ZH += othersMayPay.textZH
 	}
-	return shown, err
+	return shown, errors.Join(err, unread)
 }
 
-// mayBeOutdated reports whether the payments with a bill's ID no longer fit the cash that follows from a result.
+// mayBeOutdated reports whether the payments with a bill's ID use another amount than a result has counted.
 func (c *billCall) mayBeOutdated(r client.BillResult, payments []api.BillPayment) bool {
-	var used money.Amount
-	hasLater, hasOther := false, false
+	var own, others money.Amount
+	hasOther := false
 	for _, p := range payments {
-		if c.payment == nil || !p.Facts.IsOtherBill(c.payment.BillFacts()) {
-			used += p.Paid + p.Open
-			hasLater = hasLater || c.record != nil && p.Created.After(c.record.At)
-			hasOther = hasOther || p.ID != "" && (c.payment == nil || p.ID != c.payment.ID)
+		switch {
+		case c.payment != nil && p.ID == c.payment.ID:
+			own += p.Paid + p.Open
+		case c.payment != nil && p.Facts.IsOtherBill(c.payment.BillFacts()):
+		case c.payment == nil && r.Reason == client.ReasonBillIDReused && p.Created.Before(c.record.At):
+		default:
+			others, hasOther = others+p.Paid+p.Open, hasOther || p.ID != ""
 		}
 	}
 	due, _ := money.Parse(r.CashDue) // An amount that the result lacks is zero.
@@ -126,13 +130,12 @@ func (c *billCall) mayBeOutdated(r client.BillResult, payments []api.BillPayment
 	switch {
 	case r.Result == client.ResultReversed:
 		return hasOther
-	case r.Result == client.ResultAlreadyPaid:
-		return used < othersPaid
-	case c.payment == nil:
-		return hasLater
+	case r.Result == client.ResultAlreadyPaid, c.payment == nil:
+		return others != othersPaid
+	case r.Result == client.ResultNotPaid: // An older one lacks its cash due, which is at least one fen.
+		return own > 0 || others > 0 && others+max(due, 1) > c.payableAmount()
 	}
-	// An older result not_paid lacks its cash due, which is at least one fen.
-	return (due > 0 || r.Result == client.ResultNotPaid) && used > 0 && used+max(due, 1) > c.payableAmount()
+	return due > 0 && own+others+due > c.payableAmount()
 }
 
 // findStoredResult is result for a payment whose request's record may have been deleted or lost.
