@@ -326,4 +326,13 @@ func (c *clerk) decideAfterRepayment() {
 	c.decide("B10", "other")
 	c.submit("B9", "B10")
 	c.await(`!$("main").innerText.includes("指令超额")`)
+
+	c.t.Log("the bank has deducted a fee from that payment")
+	c.unfold()
+	c.click("#fee-" + x.Reference + "-3")
+	c.await(`$("[name=fee]") && !$("[data-act=assign]:enabled")`)
+	c.enterValue("[name=fee]", "input", "2.00")
+	c.takePictures("money-fee")
+	c.submit("¥2.00 记为银行手续费")
+	c.wantList("2.00", false)
 }

@@ -68,6 +68,7 @@ const (
 	AsReturn  = "return"  // the entry returns a payment, which cancels its order
 	AsOther   = "other"   // the entry, or its open rest, does not concern clearing
 	AsCancel  = "cancel"  // the bank will never debit the order, or its unpaid rest
+	AsFee     = "fee"     // a bank has deducted a part of the paid order on the way, so that part is ordered again
 )
 
 // DecisionsMax is how many decisions one Assignment can have.
@@ -78,13 +79,14 @@ type Assignment struct {
 	Decisions []BankDecision `json:"decisions"`
 }
 
-// BankDecision says what an open bank entry is, or cancels an order.
+// BankDecision says what an open bank entry is, or what has become of an order.
 type BankDecision struct {
-	ID string `json:"id"` // of the entry; for AsCancel, of the order
+	ID string `json:"id"` // of the entry; for AsCancel and AsFee, of the order
 	As string `json:"as"`
 	// Of is what a payment pays, or the one thing that a return returns.
 	Of []BankShare `json:"of,omitempty"`
-	// Fee is what the bank has kept. A return that is smaller than its order's debits needs it, even if it is zero.
+	// Fee is what the bank has kept. AsFee needs it. So does a return that is smaller than its order's debits, even if it
+	// is zero.
 	Fee string `json:"fee,omitempty"`
 }
 

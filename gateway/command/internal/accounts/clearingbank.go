@@ -143,7 +143,8 @@ func (c *clearingMatch) Run(ctx context.Context, p *cli.Program) error {
 type clearingAssign struct {
 	cli.RemoteAct
 
-	Decision []string `arg:"" help:"ENTRY=payment:TARGET[:AMOUNT],…, ENTRY=return:ORDER[:FEE], ENTRY=other, ORDER=cancel."`
+	//nolint:lll // a struct tag cannot be wrapped
+	Decision []string `arg:"" help:"ENTRY=payment:TARGET[:AMOUNT],…, ENTRY=return:ORDER[:FEE], ENTRY=other, ORDER=cancel, ORDER=fee:AMOUNT."`
 }
 
 // Run submits all decisions for one approval.
@@ -166,6 +167,10 @@ func parseDecision(text string) (admin.BankDecision, bool) {
 	d := admin.BankDecision{ID: id, As: as}
 	if !hasTargets {
 		return d, as == admin.AsOther || as == admin.AsCancel
+	}
+	if as == admin.AsFee {
+		d.Fee = targets
+		return d, targets != ""
 	}
 	for share := range strings.SplitSeq(targets, ",") {
 		target, amount, hasAmount := strings.Cut(share, ":")

@@ -167,7 +167,9 @@ func (b *Book) NameRegion(region federation.Region) string {
 }
 
 // FindSerial returns the bank's serial number of a stored entry, by which a clerk knows it.
-func (b *Book) FindSerial(id string) string { return cmp.Or(b.entries[id], new(ledger.BankEntry)).Serial }
+func (b *Book) FindSerial(id string) string {
+	return cmp.Or(b.entries[id], new(ledger.BankEntry)).Serial
+}
 
 func (b *Book) readAccounts() error {
 	if b.in.Directory == nil {

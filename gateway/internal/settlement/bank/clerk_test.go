@@ -79,11 +79,17 @@ func TestFeeOnTheWayIsMadeUp(t *testing.T) {
 		m.book(entry("1", beijing, -400_00, reference))
 		w.Work(five...)
 		w.WantList(beijing, "398.00")
-		wantText(w, clearing.FindNextStep(w.ReadStatement(beijing)), "ask the payer to pay the difference")
-		wantText(w, clearing.FindNextStep(w.ReadStatement(fuzhou)), "pay the difference", "as other business")
+		wantText(w, clearing.FindNextStep(w.ReadStatement(beijing)), "ask the payer to record it")
+		wantText(w, clearing.FindNextStep(w.ReadStatement(fuzhou)), "ORDER=fee:AMOUNT")
 
+		for _, wrong := range []string{"398.00", "0", "-2.00", ""} {
+			wantText(w, w.Decide(fuzhou, reference+"-1", admin.AsFee, wrong), "at most 40.00")
+		}
+		w.Must(w.Decide(fuzhou, reference+"-1", admin.AsFee, "2.00"))
+		wantText(w, w.Decide(fuzhou, reference+"-1", admin.AsFee, "2.00"), "recorded once")
+		w.WantList(fuzhou, "2.00")
+		wantText(w, w.Decide(fuzhou, reference+"-2", admin.AsFee, "0.10"), "no fully paid order")
 		m.book(entry("2", beijing, -2_00, reference))
-		takeAdvice(w, fuzhou, "2", admin.AsOther)
 		w.Must(w.Match(beijing, beijing, entry("2", fuzhou, 2_00, reference)))
 		w.Work(five...)
 		w.WantState(fuzhou, beijing, "confirmed 400.00")
@@ -96,6 +102,18 @@ func TestFeeOnTheWayIsMadeUp(t *testing.T) {
 		if x := w.FindTransfer(beijing, fuzhou); x.Issue != "" || x.Settled != "400.00" {
 			t.Errorf("the payee has %+v", x)
 		}
+	})
+}
+
+// TestFeeAfterADifferenceWithoutAList: the difference has been paid already, so nothing is ordered.
+func TestFeeAfterADifferenceWithoutAList(t *testing.T) {
+	t.Parallel()
+	withMadeUpFee(t, func(m *month, reference string) {
+		wantText(m.Country, m.Decide(fuzhou, reference+"-1", admin.AsFee, "2.00"), "may have paid the order")
+		takeAdvice(m.Country, fuzhou, "2", admin.AsPayment)
+		m.Must(m.Decide(fuzhou, reference+"-1", admin.AsFee, "2.00"))
+		m.WantList(fuzhou, "")
+		m.WantState(fuzhou, beijing, "paid 400.00")
 	})
 }
 

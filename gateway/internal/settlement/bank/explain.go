@@ -97,6 +97,13 @@ func (b *Book) explainEntry(e *ledger.BankEntry) []admin.Words {
 		all = append(all, say("Its amount is the total of a payment list, a copy or an earlier batch. Ask the bank whether "+
 			"it has paid those orders, perhaps for the second time.", "该金额等于某份付款清单、副本或此前一笔批量扣款的合计。请向银行核实是否支付了这些指令，是否属于重复支付。"))
 	}
+	if t := b.transfers[e.Remark]; t != nil && e.Incoming {
+		for _, debit := range b.listDismissed(t) {
+			if debit.Amount == e.Amount {
+				all = append(all, admin.Words(describeDismissed(debit)))
+			}
+		}
+	}
 	if twins := b.ListTwins(e); len(twins) > 0 {
 		all = append(all, say("%d entries have this day, amount and reference, such as the one with the serial number %s. "+
 			"Ask the bank how many such rows it has booked. If it has fewer, the rest are from a second download, and are "+

@@ -197,6 +197,9 @@ func (l *listing) addRow(t *ledger.OwnTransfer, number int) {
 		Bank: account.Bank, Amount: o.Amount.String(), Part: o.Amount < t.Amount, AccountChanged: o.Changed,
 		Order: NameOrder(t.Reference, number), List: o.List, Day: date.Of(o.At).String(),
 	})
+	for _, e := range l.listDismissed(t) {
+		l.list.Warnings = append(l.list.Warnings, admin.Words(describeDismissed(e)))
+	}
 	for _, debt := range l.Transfers {
 		if debt.Incoming && debt.Peer == t.Peer && debt.IsPayable() && debt.SumSettled() < debt.Amount &&
 			(debt.Of.Month < t.Of.Month || l.isLate(debt, l.list.At)) {

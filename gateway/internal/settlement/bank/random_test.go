@@ -34,7 +34,8 @@ var offices = flag.Uint64("offices", 150, "how many random offices to play for e
 type payment struct {
 	order, list   string
 	amount        money.Amount
-	debit, credit string // the serials at the payer; the credit is its return
+	fee           money.Amount // what the bank has deducted on the way, besides the amount
+	debit, credit string       // the serials at the payer; the credit is its return
 	arrived       bool
 	repaid        bool // from a copy, after its return
 }
@@ -185,6 +186,25 @@ func (o *office) sendBack() {
 	}
 }
 
+func (o *office) deliverLessFee() {
+	p := pick(o, o.filter(func(p *payment) bool {
+		return p.debit != "" && !p.arrived && p.credit == "" && p.amount >= 20_00
+	})...)
+	if p != nil {
+		p.amount, p.fee, p.arrived = p.amount-2_00, 2_00, true
+		o.book(o.payee, o.payer, p.amount, o.reference)
+	}
+}
+
+// recordFee does so whenever the whole debit counts, even if the office has done it before a restore.
+func (o *office) recordFee() {
+	if p := pick(o, o.filter(func(p *payment) bool { return p.fee > 0 })...); p != nil {
+		if a := o.findAllocation(p.debit); a.Amount > p.amount {
+			o.decide(admin.BankDecision{ID: bank.NameOrder(o.reference, a.Order), As: admin.AsFee, Fee: p.fee.String()})
+		}
+	}
+}
+
 func (o *office) addOtherBusiness() {
 	pick(o,
 		func() { o.book(o.payer, stranger, debt, "财政拨款"+o.reference) },
@@ -309,7 +329,7 @@ func (o *office) play() bool {
 	steps := []func(){
 		o.collect, o.payList, o.payList, o.execute, o.execute, o.sendBack, o.sendBack, o.addOtherBusiness, o.match, o.match,
 		o.explainEntries, o.explainEntries, o.cancel, o.makeMistake, o.approveLate, o.saveOrRestore, o.repayFromCopy,
-		o.cancel, o.cancel, o.execute, o.match, o.explainEntries,
+		o.cancel, o.cancel, o.execute, o.match, o.explainEntries, o.deliverLessFee, o.recordFee,
 	}
 	for range 20 + o.rng.IntN(160) {
 		countrytest.PassTime(time.Second)

@@ -68,9 +68,11 @@ var steps = []step{
 	{
 		"differs",
 		hasTransfer(needsInquiry),
-		"A transfer's entries differ from its amount. Ask the bank, and have any excess returned. Then run " +
-			"gateway clearing match FILE.",
-		"有划款的流水与其金额不符。请向银行核实，多付的款项须退回，然后执行 gateway clearing match FILE。",
+		"A transfer's entries differ from its amount. Ask the bank. If an excess has made up a fee that was deducted on " +
+			"the way, run gateway clearing assign ORDER=fee:AMOUNT. Otherwise have it returned, and run gateway clearing " +
+			"match FILE.",
+		"有划款的流水与其金额不符。请向银行核实。多付的款项如是补足途中扣收的手续费，请执行 gateway clearing assign ORDER=fee:AMOUNT；" +
+			"否则须退回，然后执行 gateway clearing match FILE。",
 	},
 	{
 		"held",
@@ -81,8 +83,8 @@ var steps = []step{
 		"short",
 		hasTransfer(isShort),
 		"A transfer has arrived only in part. Run gateway clearing match FILE with a current bank statement. If a bank " +
-			"has kept a fee, ask the payer to pay the difference with the same reference.",
-		"有划款只收到一部分。请用最新的银行对账单执行 gateway clearing match FILE。如差额是银行扣收的手续费，请付款方用同一参考码补足。",
+			"has kept a fee, ask the payer to record it. The payer's next list then has the difference.",
+		"有划款只收到一部分。请用最新的银行对账单执行 gateway clearing match FILE。如差额是银行扣收的手续费，请付款方登记，其下一份付款清单将补足差额。",
 	},
 	{
 		"match",
@@ -103,10 +105,9 @@ var steps = []step{
 		"wait_for_payee",
 		hasTransfer(func(x admin.ClearingTransfer) bool { return x.State == admin.TransferPaid }),
 		"Wait for the payee to confirm the transfer. If it does not, ask the payee and the bank where the money is. If " +
-			"the bank confirms that a fee was deducted on the way, pay the difference with the same reference, and record " +
-			"that debit as other business.",
-		"请等待收款方确认到账。如迟迟未确认，请向收款方和银行查询款项去向。如银行确认途中扣收了手续费，请用同一参考码补足差额，" +
-			"并将该笔扣款认定为其他业务。",
+			"the bank confirms that a fee was deducted on the way, run gateway clearing assign ORDER=fee:AMOUNT.",
+		"请等待收款方确认到账。如迟迟未确认，请向收款方和银行查询款项去向。如银行确认途中扣收了手续费，" +
+			"请执行 gateway clearing assign ORDER=fee:AMOUNT。",
 	},
 	{
 		"wait_for_clearing",

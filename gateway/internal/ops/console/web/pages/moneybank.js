@@ -4,7 +4,7 @@ import { drawAct } from "../acts.js";
 import { h } from "../dom.js";
 import { drawCommand, drawMark } from "../parts.js";
 import { formatMoney, formatTime, nameRegion, say, t } from "../words.js";
-import { drawChoice, drawChoices, drawSubmission, nameDecision } from "./moneydecide.js";
+import { drawChoice, drawChoices, drawFeeChoice, drawSubmission, nameDecision } from "./moneydecide.js";
 
 /** @typedef {import("./money.js").Cell} Cell */
 /** @typedef {import("./money.js").Table} Table */
@@ -156,6 +156,9 @@ function tabulateEntries(title, entries, describe) {
   };
 }
 
+/** A payee that has confirmed a transfer lacks nothing, unless an excess has made it up. @param {api.ClearingTransfer} x */
+const mayLackFee = (x) => x.state !== "confirmed" || x.issue === "double";
+
 /** @type {(own: api.ClearingTransfer[]) => Table} */
 function tabulateOrders(own) {
   const effect = t(
@@ -165,7 +168,8 @@ function tabulateOrders(own) {
   /** @type {(o: api.BankOrder, x: api.ClearingTransfer) => Cell[]} */
   const describe = (o, x) => {
     if (o.state === "canceled") return [{ level: "off", text: t("已取消", "Canceled") }, offerReversal(o, effect)];
-    if (o.state === "paid") return [{ level: "good", text: t("已付", "Paid") }, "—"];
+    if (o.state === "paid")
+      return [{ level: "good", text: t("已付", "Paid") }, mayLackFee(x) ? { control: drawFeeChoice(o) } : "—"];
     if (o.assumed && x.copied)
       return [
         { level: "warn", text: t("推定指令，可能已按副本支付", "Assumed, possibly paid from a copy") },
@@ -214,7 +218,9 @@ function drawExplanation(e) {
 export function tabulateBank(c) {
   const own = listOwnTransfers(c);
   const entries = [...(c.unidentified ?? [])].sort((a, b) => a.day.localeCompare(b.day));
-  const unpaid = own.flatMap((x) => x.orders ?? []).filter((o) => o.state === "unpaid");
+  const decidable = own.flatMap(
+    (x) => x.orders?.filter((o) => o.state === "unpaid" || (o.state === "paid" && mayLackFee(x))) ?? [],
+  );
   const open = {
     title: t("待处理的银行流水", "Open bank entries"),
     header: [t("银行流水号", "Serial number"), t("金额", "Amount"), t("说明", "Explanation"), t("决定", "Decision")],
@@ -225,9 +231,9 @@ export function tabulateBank(c) {
       { control: drawChoices(e, c, own) },
     ]),
     urgent: true,
-    below: drawSubmission([...entries, ...unpaid]),
+    below: drawSubmission([...entries, ...decidable]),
   };
-  const orders = { ...tabulateOrders(own), below: unpaid.length > 0 && drawSubmission([...entries, ...unpaid]) };
+  const orders = { ...tabulateOrders(own), below: decidable.length > 0 && drawSubmission([...entries, ...decidable]) };
   const effect = t("整笔银行流水将重新待处理。", "The whole bank entry will be open again.");
   /** @type {(e: api.BankEntry) => Cell[]} */
   const describe = (e) => [

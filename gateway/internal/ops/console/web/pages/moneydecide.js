@@ -1,4 +1,4 @@
-// A clerk's decisions about open bank entries and unpaid orders. They are collected, and submitted for one approval.
+// A clerk's decisions about open bank entries and orders. They are collected, and submitted for one approval.
 
 import { drawAct } from "../acts.js";
 import { h } from "../dom.js";
@@ -9,8 +9,9 @@ import { formatMoney, nameRegion, t } from "../words.js";
 /** @typedef {api.BankEntry | api.BankOrder} Item */
 /** @typedef {{ id: string, label: string, amount?: string }} Target */
 
-/** A choice lasts as long as the tab. It is one operator's, and lapses if the amount changes. @param {Item} item */
-const nameChoice = (item) => `decision ${state.caller?.operator} ${item.id} ${item.amount}`;
+/** A choice lasts as long as the tab. It is one operator's, and lapses if the amount or the state changes. @param {Item} item */
+const nameChoice = (item) =>
+  `decision ${state.caller?.operator} ${item.id} ${item.amount} ${"state" in item ? item.state : ""}`;
 /** @type {(item: Item) => api.BankDecision | null} */
 const readChoice = (item) => JSON.parse(stored.get(nameChoice(item)) ?? "null");
 
@@ -36,6 +37,20 @@ export function drawChoice(item, as, label) {
   const chosen = readChoice(item)?.as === as;
   const onclick = () => editChoice(item, (d) => Object.assign(d, { as: chosen ? "" : as, of: [], fee: "" }));
   return h("button", { id: `${as}-${item.id}`, type: "button", "aria-pressed": String(chosen), onclick }, label);
+}
+
+/** @param {api.BankOrder} o a paid order */
+export function drawFeeChoice(o) {
+  const d = readChoice(o);
+  /** @param {Event} event */
+  const oninput = (event) => editChoice(o, (now) => Object.assign(now, { fee: findField(event).value.trim() }));
+  const label = t("银行扣收的手续费", "Fee that the bank kept");
+  return h(
+    "div.stack",
+    {},
+    drawChoice(o, "fee", t("途中扣费", "Fee deducted")),
+    d?.as === "fee" && drawField(label, "fee", { value: d.fee, inputmode: "decimal", oninput }),
+  );
 }
 
 /** @type {(e: api.BankEntry, own: api.ClearingTransfer[]) => Target[]} */
@@ -148,7 +163,9 @@ export function drawChoices(e, c, own) {
 /** Submits the choices about the items, in their order. @param {Item[]} items */
 export function drawSubmission(items) {
   const decisions = items.flatMap((item) => readChoice(item) ?? []);
-  const unfinished = decisions.some((d) => ["payment", "return"].includes(d.as) && !d.of?.length);
+  const unfinished = decisions.some((d) =>
+    d.as === "fee" ? !d.fee : ["payment", "return"].includes(d.as) && !d.of?.length,
+  );
   return drawAct({
     name: "assign",
     label: t(`提交决定（${decisions.length}）`, `Submit the decisions (${decisions.length})`),

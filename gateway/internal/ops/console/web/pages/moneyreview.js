@@ -65,16 +65,16 @@ function describeStep(c) {
       "Some transfers may already have been paid. Upload a current statement. If the bank has no other debit and no pending order, cancel the assumed order under Orders.",
     ),
     differs: t(
-      "有划款的流水与其金额不符。请向银行核实。同一笔流水被认定了两次的，请在“更多”中冲正；确属多付的须退回，然后上传新的对账单。",
-      "A transfer's entries differ from its amount. Ask the bank. If one row was counted twice, reverse it under More. Otherwise have any excess returned, and upload a new statement.",
+      "有划款的流水与其金额不符。请向银行核实。同一笔流水被认定了两次的，请在“更多”中冲正；多付的款项是补足途中扣收的手续费的，请在原指令处点击“途中扣费”；确属多付的须退回，然后上传新的对账单。",
+      "A transfer's entries differ from its amount. Ask the bank. If one row was counted twice, reverse it under More. If an excess has made up a fee that was deducted on the way, press Fee deducted at the first order. Otherwise have any excess returned, and upload a new statement.",
     ),
     held: t(
       "有划款暂不能支付。请点击“下载付款清单”查看原因。",
       "A transfer cannot be paid yet. Press Download the list to see why.",
     ),
     short: t(
-      "有划款只收到一部分。请上传最新的对账单。如差额是银行扣收的手续费，请付款方用同一参考码补足。",
-      "A transfer has arrived only in part. Upload a current statement. If a bank has kept a fee, ask the payer to pay the difference with the same reference.",
+      "有划款只收到一部分。请上传最新的对账单。如差额是银行扣收的手续费，请付款方登记，其下一份付款清单将补足差额。",
+      "A transfer has arrived only in part. Upload a current statement. If a bank has kept a fee, ask the payer to record it. The payer's next list then has the difference.",
     ),
     match: t(
       "银行划款后，请上传其对账单。如该笔款项所在的行被跳过，请填写其行号后重新上传。如清单在交给银行之前丢失，请再次点击“下载付款清单”；得不到副本的，请在“更多”的“付款指令”中取消该指令，再下载新的清单。",
@@ -85,8 +85,8 @@ function describeStep(c) {
       "Pay none of the rounds that must not be paid. Their table says what to do.",
     ),
     wait_for_payee: t(
-      "请等待收款方确认到账。如迟迟未确认，请向收款方和银行查询款项去向。如银行确认途中扣收了手续费，请用同一参考码补足差额，并将该笔扣款认定为其他业务。",
-      "Wait for the payee to confirm the transfer. If it does not, ask the payee and the bank where the money is. If the bank confirms that a fee was deducted on the way, pay the difference with the same reference, and record that debit as other business.",
+      "请等待收款方确认到账。如迟迟未确认，请向收款方和银行查询款项去向。如银行确认途中扣收了手续费，请在“更多”的“付款指令”中点击“途中扣费”。",
+      "Wait for the payee to confirm the transfer. If it does not, ask the payee and the bank where the money is. If the bank confirms that a fee was deducted on the way, press Fee deducted under More.",
     ),
     wait_for_clearing: t(
       "该月尚未清算，请等待月度清算。",
