@@ -171,8 +171,13 @@ func (f *Federation) callAdmin(ctx context.Context, region, path string, body, r
 	if err != nil {
 		return err
 	}
-	data, err = io.ReadAll(io.LimitReader(response.Body, statusMax))
-	if err = errors.Join(err, response.Body.Close()); err != nil {
+	return decodeAdminResponse(region, response, result)
+}
+
+// decodeAdminResponse reads and closes a response. A rejection becomes an error with the node's own sentence.
+func decodeAdminResponse(region string, response *http.Response, result any) error {
+	data, err := io.ReadAll(io.LimitReader(response.Body, statusMax))
+	if err = errors.Join(err, response.Body.Close()); err != nil || response.StatusCode == http.StatusNoContent {
 		return err
 	}
 	if response.StatusCode >= http.StatusMultipleChoices {
@@ -180,7 +185,7 @@ func (f *Federation) callAdmin(ctx context.Context, region, path string, body, r
 		if json.Unmarshal(data, &problem) == nil && problem.Detail != "" {
 			return bilingual.Errorf("%s: %s", "%s：%s", region, bilingual.Text{EN: problem.Detail, ZH: problem.DetailZH})
 		}
-		return fmt.Errorf("%s: %s %s: %s", region, method, path, response.Status)
+		return fmt.Errorf("%s: %s %s: %s", region, response.Request.Method, response.Request.URL.Path, response.Status)
 	}
 	return json.Unmarshal(data, result)
 }
