@@ -218,6 +218,7 @@ func (j *judge) judgeLink(n *admin.Neighbour, l admin.Link) (admin.Judgement, st
 		return j.judgeSilence(n)
 	case here.Level == admin.LevelDown: // without our core system their payers may still pay here
 		here.Level = admin.LevelWarn
+		here.Why = say("Our own core system cannot debit accounts", "本区核心系统无法扣款")
 		return here, faultUs
 	}
 	return j.judgeResponses(n, l)

@@ -12,7 +12,7 @@ import { formatTime, t } from "./words.js";
  * @property {(number | null)[]} values
  */
 
-/** @typedef {{ series: Omit<Series, "values">[], max?: number }} Layout */
+/** @typedef {{ time: string, series: Omit<Series, "values">[], max?: number }} Layout */
 
 /** @param {number} seconds */
 const formatMinute = (seconds) => formatTime(seconds * 1000).slice(5, 16);
@@ -105,7 +105,7 @@ class TimeChart extends HTMLElement {
           { ...axis, size: 48 },
         ],
         series: [
-          { label: t("时间", "Time"), value: (_plot, at) => (at ? formatMinute(at) : "--") },
+          { label: layout.time, value: (_plot, at) => (at ? formatMinute(at) : "--") },
           ...layout.series.map((series) => this.#styleSeries(series)),
         ],
       },
@@ -121,7 +121,11 @@ export function drawTimeChart(label, points, series, max) {
   return h("time-chart", {
     role: "img",
     "aria-label": label,
-    "data-layout": JSON.stringify({ series: series.map(({ values: _, ...style }) => style), max }),
+    "data-layout": JSON.stringify({
+      time: t("时间", "Time"),
+      series: series.map(({ values: _, ...style }) => style),
+      max,
+    }),
     "data-values": JSON.stringify([points.map((p) => Date.parse(p.at) / 1000), ...series.map((s) => s.values)]),
     "data-theme": document.documentElement.dataset.theme,
   });

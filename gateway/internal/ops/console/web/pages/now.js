@@ -28,7 +28,7 @@ function sumUp(o) {
       say(o.kafka.why),
     ];
   if (down.length > 0) {
-    const who = down.length === 1 ? down[0]?.name : t(`${down.length} 个统筹区`, `${down.length} peers`);
+    const who = down.length === 1 ? down[0]?.name : t(` ${down.length} 个统筹区`, `${down.length} peers`);
     return ["down", t(`本区可以支付，与${who}的支付中断`, `Citizens can pay here, but not with ${who}`), count];
   }
   if (o.alarms > 0) {
