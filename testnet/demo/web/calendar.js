@@ -6,26 +6,27 @@ import { beijingDay, money, regionName, setup, t } from "./words.js";
 
 /** The center closes a month in the afternoon of the second day after its end. */
 const clearedBy = 3;
-/** A transfer is paid in the console, so the calendar reads a due one again. */
+/** A transfer is paid in the console, and a stopped region clears late, so the calendar reads both again. */
 const dueEvery = 3e3;
 
 /** @param {{ state: string }} transfer */
 const isPaid = (transfer) => ["paid", "confirmed"].includes(transfer.state);
 
-/** @type {{ busy?: boolean, moved?: boolean, error?: unknown, read?: number, day?: string, statements?: api.Clearing[] }} */
+/** @type {{ busy?: boolean, moved?: boolean, unfinished?: boolean, error?: unknown, read?: number, day?: string, statements?: api.Clearing[] }} */
 const state = {};
 
 /** @type {(path: string, body?: object) => Promise<any>} */
 async function call(path, body) {
   const response = await fetch(`demo/${path}`, body && { method: "POST", body: JSON.stringify(body) });
   const document = await response.json();
-  if (document.detail) throw Object.assign(new Error(document.detail), { problem: document });
+  if (document.detail && !document.moved) throw Object.assign(new Error(document.detail), { problem: document });
   return document;
 }
 
 export const refresh = ui.oneAtATime(async () => {
   const day = beijingDay();
-  const isDue = state.statements?.some((s) => s.rounds?.some((r) => r.transfers?.some((x) => !isPaid(x))));
+  const isDue =
+    state.unfinished || state.statements?.some((s) => s.rounds?.some((r) => r.transfers?.some((x) => !isPaid(x))));
   if (state.busy || (state.day === day && !(isDue && Date.now() - (state.read ?? 0) > dueEvery))) return;
   // The next refresh retries after a failure. The regions pane shows which region is unavailable.
   const statements = await call("clearing").catch(() => undefined);
@@ -34,11 +35,11 @@ export const refresh = ui.oneAtATime(async () => {
 
 async function advance() {
   if (state.busy) return;
-  Object.assign(state, { busy: true, moved: true, error: undefined, statements: undefined });
+  Object.assign(state, { busy: true, moved: true, unfinished: false, error: undefined, statements: undefined });
   const to = new Date(beijingDay());
   to.setUTCMonth(to.getUTCMonth() + 1, clearedBy);
   try {
-    await call("advance", { to: to.toISOString().slice(0, 10) });
+    state.unfinished = Boolean((await call("advance", { to: to.toISOString().slice(0, 10) })).detail);
   } catch (error) {
     state.error = error;
   }
@@ -66,7 +67,7 @@ function drawStatements(statements) {
       `${month} 没有已清算的跨统筹区支付。请先支付一笔，再进入下个月。`,
       `No payments between regions were cleared for ${month}. Make a payment, and then go to the next month.`,
     );
-    return state.moved && h("p.note", {}, text);
+    return state.moved && !state.unfinished && h("p.note", {}, text);
   }
   const days = statements.flatMap(listDays).sort((a, b) => a.day.localeCompare(b.day));
   const transfers = rounds.flatMap((round) => (round.transfers ?? []).filter(({ from }) => from === round.region));
@@ -102,8 +103,15 @@ function drawStatements(statements) {
   );
 }
 
+const explainUnfinished = () =>
+  t(
+    "时钟已推进，但当时仍有工作未完成，通常是因为有节点停止。各统筹区运行后会继续关账和清算。",
+    "The clock has moved, but some work was unfinished at that time, usually because a node was stopped. " +
+      "Closing and clearing continue once all regions are running.",
+  );
+
 export function draw() {
-  const { busy, error, statements } = state;
+  const { busy, error, unfinished, statements } = state;
   const about = t(
     "拨快时钟，查看关账与月度清算。",
     "Move the clock forward to see closed days and the monthly clearing.",
@@ -124,6 +132,7 @@ export function draw() {
         "div",
         { role: "status" },
         error !== undefined && h("p.note.down", {}, ui.explain(error)),
+        unfinished && h("p.note.warn", {}, explainUnfinished()),
         statements && drawStatements(statements),
       ),
     )
