@@ -92,6 +92,21 @@ func TestNightlyReloadEndsNoGrant(t *testing.T) {
 	})
 }
 
+// TestOpenWorkListsAGrantOnce: the core system finds neither the payer nor the beneficiary of a local grant.
+func TestOpenWorkListsAGrantOnce(t *testing.T) {
+	t.Parallel()
+	withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {
+		child := regiontest.NewResident(string(beijing), "王小明", 100)
+		w.insure(child)
+		id := w.bind(child)
+		w.cores[beijing].setEmpty(true)
+		w.SkipDays(2)
+		if work := strings.Join(w.listWork(beijing), "; "); strings.Count(work, id) != 1 {
+			t.Errorf("the open work is %q, want %s once", work, id)
+		}
+	})
+}
+
 // TestUnknownPersonEndsGrantsAfterThirtyChecks: one check that finds the person restarts the count.
 func TestUnknownPersonEndsGrantsAfterThirtyChecks(t *testing.T) {
 	t.Parallel()
