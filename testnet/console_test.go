@@ -211,6 +211,7 @@ func TestShortfallInBrowser(t *testing.T) {
 		return nil
 	})
 	b := startBrowser(t)
+	partners := map[string]string{"310000": "与共济人参保地商定", sandbox.CoreRegion: "与就医地商定"}
 	for region, cause := range map[string]string{"310000": "实际扣款少于", sandbox.CoreRegion: "未能从共济人账户扣除"} {
 		b.open(findLeader(t, session, region).Admin)
 		b.see(".hero.warn", "资金告警未处理")
@@ -219,6 +220,7 @@ func TestShortfallInBrowser(t *testing.T) {
 		b.takePicture("find-alarm-" + region)
 		b.visit("work")
 		b.see("#alarms", cause, "80.00", "gateway clearing settle h-")
+		b.see("#alarms", partners[region])
 		b.takePictures("work-alarm-" + region)
 		b.checkExport(cause)
 		b.takeDialogPictures("resolve-"+region, "resolve_alarm")
@@ -243,24 +245,34 @@ func TestShortfallInBrowser(t *testing.T) {
 // night is a testnet in which Beijing has operators, and the other regions one node each.
 type night struct {
 	t       *testing.T
+	plan    topology.Plan
 	layout  topology.Layout
 	staff   string // the folder of their keys and sessions
 	session topology.Session
 	desk    topology.SessionNode // whose console is used
-	kill    map[string]func()    // by node, and "kafka"
-
-	brokerAddress string
+	kill    map[string]func()    // by node
 }
 
 func startNight(t *testing.T) *night {
 	t.Helper()
-	plan := topology.Plan{BasePort: freeport.Base(t), LoadAccounts: 3}
-	n := &night{t: t, layout: topology.Layout{Dir: t.TempDir()}, staff: t.TempDir(), kill: map[string]func(){}}
-	must(t, topology.Make(n.layout.Dir, plan, time.Now()))
-	n.brokerAddress = plan.Brokers()[0]
+	n := makeNight(t, topology.Plan{})
 	n.startBroker()
-	officers := n.writeOfficers()
-	n.session = topology.NewSession(plan, func(string) int { return 0 })
+	n.startRegions()
+	return n
+}
+
+// makeNight makes the data folder, and starts nothing.
+func makeNight(t *testing.T, plan topology.Plan) *night {
+	t.Helper()
+	plan.BasePort, plan.LoadAccounts = freeport.Base(t), 3
+	n := &night{t: t, plan: plan, layout: topology.Layout{Dir: t.TempDir()}, staff: t.TempDir(), kill: map[string]func(){}}
+	must(t, topology.Make(n.layout.Dir, plan, time.Now()))
+	return n
+}
+
+func (n *night) startRegions() {
+	t, officers := n.t, n.writeOfficers()
+	n.session = topology.NewSession(n.plan, func(string) int { return 0 })
 	var all []topology.SessionNode
 	for i := range n.session.Regions {
 		r := &n.session.Regions[i]
@@ -284,11 +296,10 @@ func startNight(t *testing.T) *night {
 		n.awaitReady(node)
 	}
 	n.desk = findLeader(t, n.session, "110000")
-	return n
 }
 
 func (n *night) startBroker() {
-	kafka := broker.New(broker.Config{Dir: n.layout.Broker(), Addr: n.brokerAddress, Topics: topology.Topics()})
+	kafka := broker.New(broker.Config{Dir: n.layout.Broker(), Addr: n.plan.Brokers()[0], Topics: topology.Topics()})
 	ctx, stop := context.WithCancel(n.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -296,11 +307,10 @@ func (n *night) startBroker() {
 			n.t.Error(err)
 		}
 	})
-	n.kill["kafka"] = func() {
+	n.t.Cleanup(func() {
 		stop()
 		running.Wait()
-	}
-	n.t.Cleanup(n.kill["kafka"])
+	})
 }
 
 // writeOfficers enrolls the first security officers, and returns the path of their file.

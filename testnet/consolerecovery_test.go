@@ -13,6 +13,32 @@ import (
 	"gongji/testnet/topology"
 )
 
+func (n *night) backUp(id, saved string) {
+	n.t.Helper()
+	backup := exec.CommandContext(n.t.Context(), programs.Gateway(n.t), // Only the program can read a node's folder.
+		"backup", "--now", "--config", n.layout.Config(id), "--out", saved)
+	if out, err := backup.CombinedOutput(); err != nil {
+		n.t.Fatalf("%v: %s", err, out)
+	}
+}
+
+// restore kills all nodes of a region, and starts them from a backup.
+func (n *night) restore(saved string, nodes ...string) {
+	n.t.Helper()
+	for _, id := range nodes {
+		n.kill[id]()
+	}
+	for _, id := range nodes {
+		c, err := config.Load(n.layout.Config(id))
+		must(n.t, err)
+		must(n.t, os.RemoveAll(c.DataDir))
+		n.runGateway("", "restore", "--config", n.layout.Config(id), "--from", saved)
+	}
+	for _, id := range nodes {
+		n.startNode(id)
+	}
+}
+
 // TestRecoveryInBrowser: two operators take a restored region back to payments in the console, while one peer
 // is down.
 func TestRecoveryInBrowser(t *testing.T) {
@@ -20,29 +46,13 @@ func TestRecoveryInBrowser(t *testing.T) {
 	n := startNight(t)
 	n.admitStaff()
 	saved := filepath.Join(t.TempDir(), "backup")
-	backup := exec.CommandContext(t.Context(), programs.Gateway(t), // Only the program can read a node's folder.
-		"backup", "--now", "--config", n.layout.Config(n.desk.ID), "--out", saved)
-	if out, err := backup.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	n.backUp(n.desk.ID, saved)
 	family := topology.People()
 	n.pay(topology.Pair{Payer: family[4], Beneficiary: family[3], Visit: "110000"}, func(q *client.PaymentRequest) {
 		q.Confirm = client.ConfirmAuto
 	})
 	n.kill["350100-1"]()
-	nodes := append(n.listOthers(), n.desk.ID)
-	for _, id := range nodes {
-		n.kill[id]()
-	}
-	for _, id := range nodes {
-		c, err := config.Load(n.layout.Config(id))
-		must(t, err)
-		must(t, os.RemoveAll(c.DataDir))
-		n.runGateway("", "restore", "--config", n.layout.Config(id), "--from", saved)
-	}
-	for _, id := range nodes {
-		n.startNode(id)
-	}
+	n.restore(saved, append(n.listOthers(), n.desk.ID)...)
 	n.awaitReady(n.desk)
 
 	b := startBrowser(t)
