@@ -356,7 +356,25 @@ func TestSandboxCanBeAdvanced(t *testing.T) {
 	a.interruptTestnet(t)
 }
 
-// TestNextMonthInBrowser pays on the demo page, sees the closed day and the statement, and pays again.
+// payTransfer records that a region has paid last month's transfer.
+func (a *agingTestnet) payTransfer(region topology.SessionRegion) {
+	var statement admin.Clearing
+	a.readAdmin(region, "clearing", &statement)
+	due := statement.Rounds[0].Transfers[0]
+	body, err := json.Marshal(admin.ClearingConfirmation{
+		Round: due.Round, Peer: due.Peer, Amount: due.Amount, Reference: "BANK-1",
+	})
+	must(a.t, err)
+	response, err := http.Post(findLeader(a.t, a.s, region.Code).Admin+"/admin/v1/clearing/confirm", "application/json",
+		bytes.NewReader(body))
+	must(a.t, err)
+	if must(a.t, response.Body.Close()); response.StatusCode != http.StatusNoContent {
+		a.t.Fatalf("the confirmation of %+v: %s", due, response.Status)
+	}
+}
+
+// TestNextMonthInBrowser pays on the demo page, sees the closed day and the statement, and pays again. The calendar
+// stays current without a reload.
 func TestNextMonthInBrowser(t *testing.T) {
 	t.Parallel()
 	start := noonNextYear(time.January, 30)
@@ -377,6 +395,11 @@ func TestNextMonthInBrowser(t *testing.T) {
 	b.see("#closed-days", year+"-01-30", "北京应付", "2 方已签名", "¥360.00")
 	b.see("#statement", year+"-01 清算单", "待付款", "¥360.00")
 	b.takeDemoPictures("month")
+	a.payTransfer(a.s.Regions[0])
+	b.see("#statement", "已付款")
+	b.click("#refund")
+	b.click("#refund-form .primary")
+	b.see(".refund", "¥50.00", "已完成")
 	b.click("#language")
 	b.see("#calendar", "Next month", "Closed days", "Beijing owes", "Clearing report for "+year+"-01")
 	b.click("#new-bill")
@@ -385,5 +408,25 @@ func TestNextMonthInBrowser(t *testing.T) {
 	b.see(".rows", "01-30", "02-03")
 	b.click("#check")
 	b.see(".check", "All eleven checks passed")
+	b.click("#language")
+	checkUnfinishedMonth(b, year)
+	checkEarlierRefund(b, a.s)
 	a.interruptTestnet(t)
+}
+
+// checkUnfinishedMonth gives the page the responses of an advance during which Fuzhou was stopped. A real one takes a
+// minute, and ends either way, because the region starts again just when the advance gives up.
+func checkUnfinishedMonth(b *browser, year string) {
+	b.t.Helper()
+	b.await(`window.fetch = (send => async (url, options) => {
+		const detail = "350100-1: the node is not ready";
+		if (url == "demo/advance") return Response.json({moved: true, detail, detail_zh: detail});
+		return url == "demo/clearing" && !window.cleared ? Response.json(window.early = [{}]) : send(url, options);
+	})(fetch)`)
+	b.click("#next-month")
+	b.see("#calendar .note.warn", "仍有工作未完成")
+	b.await(`window.early && !$("#statement") && !/350100|没有已清算/.test($("#calendar").innerText)`)
+	b.await(`window.cleared = true`)
+	b.see("#statement", year+"-01 清算单")
+	b.takeDemoPictures("month-unfinished")
 }

@@ -123,3 +123,21 @@ func checkSearchForm(b *browser, admin string) {
 	b.click("main .primary")
 	b.await(`$("main .note.down")?.innerText.includes("请填写理由") && !$("main").innerText.includes("--reason")`)
 }
+
+// checkResultPages follows the pages of an institution's payments of today, which must be more than one page holds.
+func checkResultPages(b *browser, institution string) {
+	b.t.Helper()
+	const shown = `[...new Set($("main").innerText.match(/p-\d{6}-\w+/g))]`
+	b.visit("find")
+	b.await(`$("[name=institution]") && ($("[name=institution]").value = %q)`, institution)
+	b.await(`$("[name=day]").value = %q`, time.Now().In(topology.Beijing()).Format(time.DateOnly))
+	b.await(`$("[name=reason]").value = "对账"`)
+	b.click("main .primary")
+	b.see("main", "本页 20 笔，还有更早的")
+	b.await(`(window.first = %s).length == 20 && !$("#first-page")`, shown)
+	b.click("#next-page")
+	b.await(`$("#first-page") && $(".case") && %s.every(id => !first.includes(id))`, shown)
+	b.see("#filters", "机构 "+institution, "日期 ")
+	b.click("#first-page")
+	b.await(`!$("#first-page") && %s.join() == first.join()`, shown)
+}

@@ -59,7 +59,13 @@ func TestTrafficInBrowser(t *testing.T) {
 	b.see("#all-peers", sum)
 	b.await(`$("#chart-approvals canvas")`)
 	b.takePictures("traffic")
+	b.click("#language")
+	b.await(`(text => text.includes("P99") && !/\p{Script=Han}/u.test(text))(` +
+		`[...document.querySelectorAll(".u-legend")].map(e => e.innerText).join())`)
+	b.click("#language")
 	b.checkExport("北京示例第二医院")
+	checkResultPages(b, "H11000000001")
+	b.visit("traffic")
 
 	t.Log("the payer's region and one of this region's nodes stop")
 	n.kill[pair.Payer.Region+"-1"]()
@@ -90,4 +96,14 @@ func TestTrafficInBrowser(t *testing.T) {
 	}
 	b.see("#reasons", "no_leader")
 	b.see("#today-sum", sum)
+}
+
+// checkEarlierRefund: in both regions, the peer's row shows today's refund of 50.00 for a payment of an earlier day.
+func checkEarlierRefund(b *browser, s topology.Session) {
+	b.t.Helper()
+	for region, peer := range map[string]string{"110000": "310000", "310000": "110000"} {
+		b.open(findLeader(b.t, s, region).Admin + "/console/#/traffic")
+		b.see(`tr:has(a[href$="region=`+peer+`"])`, "以往业务日的退费和更正 -¥50.00")
+	}
+	b.takePictures("traffic-earlier-refund")
 }
