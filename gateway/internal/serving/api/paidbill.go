@@ -25,7 +25,8 @@ type BillPayment struct {
 	Facts       payment.BillFacts
 	RequestID   string
 	Created     time.Time
-	IsUndecided bool // IsUndecided means that Open can still be confirmed.
+	Changed     time.Time // Changed is when it got its present state.
+	IsUndecided bool      // IsUndecided means that Open can still be confirmed.
 }
 
 // sumBill returns what is open or paid of the bill that a search names, or "" if it names no institution.

@@ -114,9 +114,13 @@ func shareOfBill(p *ledger.PaymentRecord) api.BillPayment {
 	}
 	used -= settled
 	paid = min(paid, used)
+	changed := p.Created
+	if n := len(p.StateChanges); n > 0 {
+		changed = p.StateChanges[n-1].At
+	}
 	return api.BillPayment{
 		ID: p.ID, Maker: p.Request.Platform, RequestID: p.Request.ID, Created: p.Created, Facts: p.BillFacts(),
-		Paid: paid, Open: used - paid, Settled: settled, IsUndecided: isUndecided,
+		Paid: paid, Open: used - paid, Settled: settled, IsUndecided: isUndecided, Changed: changed,
 	}
 }
 

@@ -103,7 +103,7 @@ func (c *billCall) showWithOthers(v ledger.View, r client.BillResult, institutio
 	}
 	shown, name := showResult(c.Key.ID, r), resultNames[r.Result]
 	history, unread := v.History()
-	if c.mayBeOutdated(r, payments) || isIncomplete(history) && (r.Result != client.ResultPaid || r.CashDue != "0.00") {
+	if c.mayBeOutdated(r, payments) || c.mayLackOthers(r, &history) {
 		shown.Title = admin.Words{EN: name.text + " · " + checkOthers.text, ZH: name.textZH + " · " + checkOthers.textZH}
 		shown.Message.EN += " " + othersMayPay.text
 		shown.Message.ZH += othersMayPay.textZH
@@ -111,18 +111,23 @@ func (c *billCall) showWithOthers(v ledger.View, r client.BillResult, institutio
 	return shown, errors.Join(err, unread)
 }
 
-// mayBeOutdated reports whether the payments with a bill's ID use another amount than a result has counted.
+// mayLackOthers reports whether a restore may have lost a request that changes what is due.
+func (c *billCall) mayLackOthers(r client.BillResult, h *ledger.History) bool {
+	isOlder := c.record == nil || c.record.At.Before(h.Began)
+	return (r.Result != client.ResultPaid || r.CashDue != "0.00") && (h.InRecovery() || isIncomplete(*h) && isOlder)
+}
+
+// mayBeOutdated reports whether the payments with a bill's ID no longer fit the cash that follows from a result.
 func (c *billCall) mayBeOutdated(r client.BillResult, payments []api.BillPayment) bool {
 	var own, others money.Amount
-	hasOther := false
+	hasOther, hasLater := false, false
 	for _, p := range payments {
 		switch {
 		case c.payment != nil && p.ID == c.payment.ID:
 			own += p.Paid + p.Open
-		case c.payment != nil && p.Facts.IsOtherBill(c.payment.BillFacts()):
-		case c.payment == nil && r.Reason == client.ReasonBillIDReused && p.Created.Before(c.record.At):
-		default:
+		case c.payment == nil || !p.Facts.IsOtherBill(c.payment.BillFacts()):
 			others, hasOther = others+p.Paid+p.Open, hasOther || p.ID != ""
+			hasLater = hasLater || c.payment == nil && p.Paid+p.Open > 0 && (p.IsUndecided || p.Changed.After(c.record.At))
 		}
 	}
 	due, _ := money.Parse(r.CashDue) // An amount that the result lacks is zero.
@@ -130,8 +135,10 @@ func (c *billCall) mayBeOutdated(r client.BillResult, payments []api.BillPayment
 	switch {
 	case r.Result == client.ResultReversed:
 		return hasOther
-	case r.Result == client.ResultAlreadyPaid, c.payment == nil:
-		return others != othersPaid
+	case r.Result == client.ResultAlreadyPaid:
+		return others < othersPaid
+	case c.payment == nil: // Nothing shows which payments are for the same bill, so only their changes count.
+		return hasLater || others < othersPaid
 	case r.Result == client.ResultNotPaid: // An older one lacks its cash due, which is at least one fen.
 		return own > 0 || others > 0 && others+max(due, 1) > c.payableAmount()
 	}
