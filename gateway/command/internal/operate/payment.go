@@ -111,8 +111,8 @@ func printFindings(p *cli.Program, o cli.OutputFlag, found *admin.Findings, node
 	case len(found.Missing) > 0 || found.Stale:
 		verdict = cli.DoubtErrorf("no payment was found, but the search was incomplete / 未找到，但查询不完整")
 	default:
-		verdict = cli.RefusedErrorf("no payment was found: check the search term, or ask the visit region " +
-			"/ 未找到支付，请核对输入或向就医地查询")
+		verdict = cli.RefusedErrorf("no payment was found: check the search term; only the visit region finds a " +
+			"rejected request, by its bill or request ID / 未找到支付，请核对输入；被拒绝的请求只能在就医地按账单或请求编号查找")
 	}
 	if o.WantsJSON() {
 		return errors.Join(p.EncodeJSON(found), verdict)

@@ -53,7 +53,7 @@ func convertPayment(p *ledger.PaymentRecord) *wirepb.PaymentFacts {
 		DecideBy: p.DecideBy.UnixMicro(), Institution: p.Institution, BillId: p.Bill.ID, VisitId: p.VisitID,
 		Patient: &wirepb.MaskedPerson{Number: b.MaskedNumber, Name: b.MaskedName, Region: b.Region},
 		Amount:  p.Amount.Fen(), Shortfall: p.Shortfall().Fen(), Platform: p.Request.Platform,
-		Changes: listChanges[payment.State]("payment", p.StateChanges),
+		Changes: listChanges[payment.State]("payment", p.StateChanges), Repaid: p.Repaid.Fen(),
 	}
 	if p.Status() == payment.Declined && len(p.Declines) > 0 {
 		out.Code = string(p.Declines[0].Code)

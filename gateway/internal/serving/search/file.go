@@ -127,6 +127,10 @@ func (j Judge) Describe(f *File, gaps map[string]string) admin.Case {
 		}
 	}
 	addMoney(&c, parts)
+	if p.GetRepaid() > 0 {
+		c.Summary = joinWords(c.Summary, say("Operators have repaid %s yuan in another way, so do not repay that again.",
+			"操作员已以其他方式退还 %s 元，请勿再次退还。", formatFen(p.GetRepaid())))
+	}
 	c.Declined = ExplainCode(p.GetCode())
 	return c
 }

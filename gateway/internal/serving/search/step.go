@@ -267,7 +267,7 @@ func (j Judge) judgeRelease(p *wirepb.PaymentFacts) *admin.Step {
 func (j Judge) judgeAftermath(p *wirepb.PaymentFacts) *admin.Step {
 	origin, changed := OriginOf(p.GetId()), timeOf(p.GetChanged())
 	switch {
-	case p.GetRefund() != nil:
+	case p.GetRefund() != nil && (!p.GetRefund().GetFailed() || p.GetRepaid() == 0): // No refund can follow a payout.
 		return j.judgeRefund(p.GetRefund())
 	case p.GetShortfall() > 0:
 		return j.newStep("shortfall", origin, changed.Add(personWithin))

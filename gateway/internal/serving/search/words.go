@@ -101,8 +101,8 @@ func describePayer(p *admin.Payer, where string) admin.Words {
 
 var statusesZH = map[string]string{
 	client.PaymentRequested: "已受理", client.PaymentHeld: "已冻结", client.PaymentDeclined: "未受理",
-	client.PaymentCapturing: "扣款中", client.PaymentCaptured: "已扣款", client.PaymentReleasing: "解冻中",
-	client.PaymentReleased: "已解冻", client.PaymentExpired: "已过期",
+	client.PaymentCapturing: "扣款中", client.PaymentReleasing: "解冻中", client.PaymentReleased: "已解冻",
+	client.PaymentExpired: "已过期",
 }
 
 var noticeWords = map[string]admin.Words{
@@ -124,6 +124,9 @@ func describeTold(p *wirepb.PaymentFacts) admin.Told {
 			"支付的状态不明：缺少就医地的记录。")}
 	}
 	status := say("The payment has the status %[1]q.", "支付的状态为“%[2]s”。", p.GetStatus(), statusesZH[p.GetStatus()])
+	if p.GetStatus() == client.PaymentCaptured { // That word would contradict a shortfall or a reversal.
+		status = say("The payment was confirmed.", "该支付曾获确认。")
+	}
 	return admin.Told{
 		Platform: p.GetPlatform(), Notice: p.GetNotice(), Words: joinWords(status, noticeWords[p.GetNotice()]),
 	}

@@ -4600,6 +4600,7 @@ type PaymentFacts struct {
 	Notice        string                 `protobuf:"bytes,15,opt,name=notice,proto3" json:"notice,omitempty"` // of the present status: taken, waiting, failing, no_address, unknown
 	Code          string                 `protobuf:"bytes,16,opt,name=code,proto3" json:"code,omitempty"`     // why it was declined
 	Changes       []*TraceEvent          `protobuf:"bytes,17,rep,name=changes,proto3" json:"changes,omitempty"`
+	Repaid        int64                  `protobuf:"varint,18,opt,name=repaid,proto3" json:"repaid,omitempty"` // what operators have returned to the payers in another way
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4751,6 +4752,13 @@ func (x *PaymentFacts) GetChanges() []*TraceEvent {
 		return x.Changes
 	}
 	return nil
+}
+
+func (x *PaymentFacts) GetRepaid() int64 {
+	if x != nil {
+		return x.Repaid
+	}
+	return 0
 }
 
 // HoldFacts is a hold at its home, or a leg at the origin.
@@ -5417,7 +5425,7 @@ const file_wire_proto_rawDesc = "" +
 	"\fMaskedPerson\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
-	"\x06region\x18\x03 \x01(\tR\x06region\"\xad\x04\n" +
+	"\x06region\x18\x03 \x01(\tR\x06region\"\xc5\x04\n" +
 	"\fPaymentFacts\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12\x18\n" +
@@ -5436,7 +5444,8 @@ const file_wire_proto_rawDesc = "" +
 	"\bplatform\x18\x0e \x01(\tR\bplatform\x12\x16\n" +
 	"\x06notice\x18\x0f \x01(\tR\x06notice\x12\x12\n" +
 	"\x04code\x18\x10 \x01(\tR\x04code\x124\n" +
-	"\achanges\x18\x11 \x03(\v2\x1a.gongji.wire.v1.TraceEventR\achanges\"\xe3\x04\n" +
+	"\achanges\x18\x11 \x03(\v2\x1a.gongji.wire.v1.TraceEventR\achanges\x12\x16\n" +
+	"\x06repaid\x18\x12 \x01(\x03R\x06repaid\"\xe3\x04\n" +
 	"\tHoldFacts\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +

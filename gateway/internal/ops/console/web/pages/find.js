@@ -173,16 +173,20 @@ function sumUp({ payments, requests = [], missing, more, invalid }) {
   if (invalid && missing.length === 0)
     return t("也没有使用此编号的账单或就诊。", "No bill or visit has this ID either.");
   if (more) return t(`本页 ${count} 笔，还有更早的。`, `Results on this page: ${count}. There are older ones.`);
-  if (count > 0) return t(`找到 ${count} 笔。`, `Results: ${count}.`);
+  const rejected = t(
+    "被拒绝的请求只能在就医地按账单或请求编号查找。",
+    " A rejected request is found only in the visit region, by its bill or request ID.",
+  );
+  const word = last.values.word;
+  const isBill =
+    requests.length > 0 || payments.some((c) => [c.payment_id, c.bill_id, c.result.request_id].includes(word));
+  if (count > 0) return t(`找到 ${count} 笔。`, `Results: ${count}.`) + (isBill ? "" : rejected);
   return missing.length > 0
     ? t(
         "暂未找到，但查询不完整，不能断定没有这笔支付。",
         "No payment was found, but the search was incomplete, so the payment may still exist.",
       )
-    : t(
-        "没有符合条件的支付。被拒绝的请求只能在就医地按账单或请求编号查找。",
-        "No payment matches. A rejected request is found only in the visit region, by its bill or request ID.",
-      );
+    : t("没有符合条件的支付。", "No payment matches.") + rejected;
 }
 
 /** @type {import("../state.js").Page} */
