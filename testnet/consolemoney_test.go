@@ -105,8 +105,8 @@ func (c *clerk) approve(texts ...string) {
 	c.wang.see("#step-approve", "没有待复核")
 	c.refresh()
 	c.see("#step-approve", "没有待复核")
-	if shown, err := runAction(c.browser, chromedp.Evaluate[string](`document.querySelector("main").innerText`)); err != nil ||
-		strings.Contains(shown, "已提请复核") {
+	shown, err := runAction(c.browser, chromedp.Evaluate[string](`document.querySelector("main").innerText`))
+	if err != nil || strings.Contains(shown, "已提请复核") {
 		c.t.Fatalf("the page still calls the request waiting: %v: %s", err, shown)
 	}
 }
@@ -230,7 +230,7 @@ func TestBankStatementInBrowser(t *testing.T) {
 	c.refresh()
 	c.takePictures("money-open")
 	c.submit(january, february, bureau)
-	c.see("#step-review", "下一步：请等待收款方确认")
+	c.see("#step-review", "下一步：请等待收款方确认", "途中扣费")
 	c.unfold()
 	c.see("main", "清算中心：北京", "副本 1 份", "已匹配的银行流水", "已付，待收款方确认", "其他业务", "往来余额")
 	c.await(`!$(".decision") && !$("main").innerText.includes("撤回确认")`)
@@ -329,9 +329,9 @@ func (c *clerk) decideAfterRepayment() {
 
 	c.t.Log("the bank has deducted a fee from that payment")
 	c.unfold()
-	c.click("#fee-" + x.Reference + "-3")
-	c.await(`$("[name=fee]") && !$("[data-act=assign]:enabled")`)
-	c.enterValue("[name=fee]", "input", "2.00")
+	c.click("#arrived-" + x.Reference + "-3")
+	c.await(`$("[name=arrived]") && !$("[data-act=assign]:enabled")`)
+	c.enterValue("[name=arrived]", "input", "158.00")
 	c.takePictures("money-fee")
 	c.submit("¥2.00 记为银行手续费")
 	c.wantList("2.00", false)

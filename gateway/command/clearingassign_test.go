@@ -26,11 +26,11 @@ func TestAssignSendsOnlyCompleteDecisions(t *testing.T) {
 	for decisions, want := range map[string]string{
 		"b=payment:R:4.00,S-1": `{"id":"b","as":"payment","of":[{"id":"R","amount":"4.00"},{"id":"S-1"}]}`,
 		"b=return:R-1:0":       `{"id":"b","as":"return","of":[{"id":"R-1"}],"fee":"0"}`,
-		"R-1=fee:2.00":         `{"id":"R-1","as":"fee","fee":"2.00"}`,
+		"R-1=arrived:2.00":     `{"id":"R-1","as":"arrived","amount":"2.00"}`,
 		"b=other R-0=cancel":   `{"id":"b","as":"other"},{"id":"R-0","as":"cancel"}`,
 
 		"b": "", "b=payment": "", "b=payment:R:": "", "b=payment:R,": "", "b=return:R,S": "", "b=other b=cancel:5": "",
-		"R-1=fee": "", "R-1=fee:": "",
+		"R-1=arrived": "", "R-1=arrived:": "",
 	} {
 		var out strings.Builder
 		p := command.Program{Stdout: &out, Stderr: io.Discard}

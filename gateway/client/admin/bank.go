@@ -68,7 +68,7 @@ const (
 	AsReturn  = "return"  // the entry returns a payment, which cancels its order
 	AsOther   = "other"   // the entry, or its open rest, does not concern clearing
 	AsCancel  = "cancel"  // the bank will never debit the order, or its unpaid rest
-	AsFee     = "fee"     // a bank has deducted a part of the paid order on the way, so that part is ordered again
+	AsArrived = "arrived" // a bank has deducted a fee from the paid order on the way, so the fee is ordered again
 )
 
 // DecisionsMax is how many decisions one Assignment can have.
@@ -81,13 +81,14 @@ type Assignment struct {
 
 // BankDecision says what an open bank entry is, or what has become of an order.
 type BankDecision struct {
-	ID string `json:"id"` // of the entry; for AsCancel and AsFee, of the order
+	ID string `json:"id"` // of the entry; for AsCancel and AsArrived, of the order
 	As string `json:"as"`
 	// Of is what a payment pays, or the one thing that a return returns.
 	Of []BankShare `json:"of,omitempty"`
-	// Fee is what the bank has kept. AsFee needs it. So does a return that is smaller than its order's debits, even if it
-	// is zero.
+	// Fee is what the bank has kept. A return that is smaller than its order's debits needs it, even if it is zero.
 	Fee string `json:"fee,omitempty"`
+	// Amount is what the payee has received of the order, for AsArrived.
+	Amount string `json:"amount,omitempty"`
 }
 
 // BankShare is the part of an entry that belongs to one transfer.

@@ -144,7 +144,7 @@ type clearingAssign struct {
 	cli.RemoteAct
 
 	//nolint:lll // a struct tag cannot be wrapped
-	Decision []string `arg:"" help:"ENTRY=payment:TARGET[:AMOUNT],…, ENTRY=return:ORDER[:FEE], ENTRY=other, ORDER=cancel, ORDER=fee:AMOUNT."`
+	Decision []string `arg:"" help:"ENTRY=payment:TARGET[:AMOUNT],…, ENTRY=return:ORDER[:FEE], ENTRY=other, ORDER=cancel, ORDER=arrived:AMOUNT."`
 }
 
 // Run submits all decisions for one approval.
@@ -168,8 +168,8 @@ func parseDecision(text string) (admin.BankDecision, bool) {
 	if !hasTargets {
 		return d, as == admin.AsOther || as == admin.AsCancel
 	}
-	if as == admin.AsFee {
-		d.Fee = targets
+	if as == admin.AsArrived {
+		d.Amount = targets
 		return d, targets != ""
 	}
 	for share := range strings.SplitSeq(targets, ",") {

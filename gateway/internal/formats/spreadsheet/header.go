@@ -74,7 +74,8 @@ func (t *Table) findHeader() error {
 		}
 	}
 	if top < 0 {
-		t.problem = cmp.Or(t.checkWrongFile(), fileError("%s; %s", "%s；%s", t.layout.describeMissing(0), t.layout.fixMissing()))
+		missing := fileError("%s; %s", "%s；%s", t.layout.describeMissing(0), t.layout.fixMissing())
+		t.problem = cmp.Or(t.checkWrongFile(), missing)
 		return nil
 	}
 	title, header := t.ahead[:top], t.ahead[top:top+height]

@@ -72,7 +72,7 @@ func describeRisks(book *bank.Book, s ledger.BankStep, e *ledger.BankEntry, t *l
 			all = admin.Words{ZH: all.ZH + w.ZH, EN: strings.TrimSpace(all.EN + " " + w.EN)}
 		}
 	}
-	add(s.Kind == admin.AsOther && s.Transfer != "",
+	add(s.Kind == admin.AsOther && s.Transfer != "" && s.Fee == 0,
 		"WARNING: the entry %q may pay or return transfer %s, which could then be paid twice or stay unpaid.",
 		"注意：流水 %q 可能是划款 %s 的付款或退回。如认定有误，该划款可能重复支付或漏付。",
 		e.Serial, s.Transfer)
@@ -105,6 +105,7 @@ func describeRisks(book *bank.Book, s ledger.BankStep, e *ledger.BankEntry, t *l
 	add(s.Foreign && cancels, "Funding from a third party is no return.", "财政拨款不是退回。")
 	add(s.Fee > 0, "WARNING: ¥%s is recorded as the bank's fee, and so has not reached the payee.",
 		"注意：¥%s 记为银行手续费，视为收款方未收到。", s.Fee)
+	add(s.Fee > 0 && s.Kind == admin.AsOther, "That amount can be paid again.", "该金额可再次支付。")
 	twin := cmp.Or(append(book.ListTwins(e), new(ledger.BankEntry))...)
 	add(s.Repeated && twin.ID != "",
 		"WARNING: the entries %q and %q have the same day, amount and reference. If they are one row from two downloads, "+

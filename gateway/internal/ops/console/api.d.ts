@@ -62,6 +62,7 @@ declare namespace api {
     as: string;
     of?: BankShare[];
     fee?: string;
+    amount?: string;
   }
   interface BankEntry {
     id: string;

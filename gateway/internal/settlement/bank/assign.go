@@ -36,18 +36,18 @@ func (k *booking) decide(d admin.BankDecision) error {
 		admin.AsReturn:  len(d.Of) == 1 && d.Of[0].Amount == "",
 		admin.AsOther:   len(d.Of) == 0 && d.Fee == "",
 		admin.AsCancel:  len(d.Of) == 0 && d.Fee == "",
-		admin.AsFee:     len(d.Of) == 0,
+		admin.AsArrived: len(d.Of) == 0 && d.Fee == "",
 	}
 	e := k.entries[d.ID]
 	switch {
-	case !wellFormed[d.As]:
+	case !wellFormed[d.As] || d.Amount != "" && d.As != admin.AsArrived:
 		return reject("The decision about %.64q is invalid. Choose payment with its transfers, return with one order and "+
-			"its fee, other, cancel, or fee.",
-			"关于 %.64q 的决定无效。请选择 payment 并指明划款、return 并指明一条指令及手续费、other、cancel 或 fee。", d.ID)
+			"its fee, other, cancel, or arrived with its amount.",
+			"关于 %.64q 的决定无效。请选择 payment 并指明划款、return 并指明一条指令及手续费、other、cancel，或 arrived 并指明金额。", d.ID)
 	case d.As == admin.AsCancel:
 		return k.cancel(d.ID)
-	case d.As == admin.AsFee:
-		return k.recordFee(d.ID, d.Fee)
+	case d.As == admin.AsArrived:
+		return k.recordArrival(d.ID, d.Amount)
 	case d.As == admin.AsReturn: // operators can state a higher fee later
 		t, number := k.findOrder(d.Of[0].ID)
 		if fee, err := money.ParseOffice(d.Fee); t != nil && err == nil {

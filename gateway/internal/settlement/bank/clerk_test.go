@@ -80,15 +80,15 @@ func TestFeeOnTheWayIsMadeUp(t *testing.T) {
 		w.Work(five...)
 		w.WantList(beijing, "398.00")
 		wantText(w, clearing.FindNextStep(w.ReadStatement(beijing)), "ask the payer to record it")
-		wantText(w, clearing.FindNextStep(w.ReadStatement(fuzhou)), "ORDER=fee:AMOUNT")
+		wantText(w, clearing.FindNextStep(w.ReadStatement(fuzhou)), "ORDER=arrived:AMOUNT")
 
-		for _, wrong := range []string{"398.00", "0", "-2.00", ""} {
-			wantText(w, w.Decide(fuzhou, reference+"-1", admin.AsFee, wrong), "at most 40.00")
+		for _, wrong := range []string{"2.00", "200.00", "0", "-398.00", ""} {
+			wantText(w, w.Decide(fuzhou, reference+"-1", admin.AsArrived, wrong), "and not the fee")
 		}
-		w.Must(w.Decide(fuzhou, reference+"-1", admin.AsFee, "2.00"))
-		wantText(w, w.Decide(fuzhou, reference+"-1", admin.AsFee, "2.00"), "recorded once")
+		w.Must(w.Decide(fuzhou, reference+"-1", admin.AsArrived, "398.00"))
+		wantText(w, w.Decide(fuzhou, reference+"-1", admin.AsArrived, "398.00"), "already counts with 398.00")
 		w.WantList(fuzhou, "2.00")
-		wantText(w, w.Decide(fuzhou, reference+"-2", admin.AsFee, "0.10"), "no fully paid order")
+		wantText(w, w.Decide(fuzhou, reference+"-2", admin.AsArrived, "1.90"), "no paid order")
 		m.book(entry("2", beijing, -2_00, reference))
 		w.Must(w.Match(beijing, beijing, entry("2", fuzhou, 2_00, reference)))
 		w.Work(five...)
@@ -109,9 +109,9 @@ func TestFeeOnTheWayIsMadeUp(t *testing.T) {
 func TestFeeAfterADifferenceWithoutAList(t *testing.T) {
 	t.Parallel()
 	withMadeUpFee(t, func(m *month, reference string) {
-		wantText(m.Country, m.Decide(fuzhou, reference+"-1", admin.AsFee, "2.00"), "may have paid the order")
+		m.Must(m.Decide(fuzhou, reference+"-1", admin.AsArrived, "398.00"))
+		wantText(m.Country, m.WantList(fuzhou, "").LeftOut, "may be its payment")
 		takeAdvice(m.Country, fuzhou, "2", admin.AsPayment)
-		m.Must(m.Decide(fuzhou, reference+"-1", admin.AsFee, "2.00"))
 		m.WantList(fuzhou, "")
 		m.WantState(fuzhou, beijing, "paid 400.00")
 	})

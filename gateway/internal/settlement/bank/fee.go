@@ -11,39 +11,43 @@ import (
 	"gongji/internal/bilingual"
 )
 
-// feeShare limits a fee to this fraction of its payment. A larger amount is probably what has arrived.
-const feeShare = 10
+// feeMax limits the harm of a mistyped amount, because the difference is paid again.
+const feeMax money.Amount = 200_00
 
-// recordFee counts a part of a paid order's last debit as other business, and cancels that part of the order.
-func (k *booking) recordFee(id, stated string) error {
+// recordArrival lowers a paid order and its last debit's allocation to what the payee has received. The rest of that
+// debit is then other business. Reversing the debit undoes this.
+func (k *booking) recordArrival(id, stated string) error {
 	t, number := k.findOrder(id)
-	if number == 0 || isCanceled(t, number) || t.Book.SumUnpaid(number) > 0 {
-		return reject("%.64q is no fully paid order. A fee is recorded once, after the order's debit is matched.",
-			"%.64q 不是已全额扣款的指令。手续费须在该指令的扣款匹配之后登记，且只登记一次。", id)
-	}
-	var last ledger.Allocation
-	for _, a := range t.Book.Allocations {
-		if a.Order == number && a.Amount > 0 {
-			last = a
+	last := -1
+	for i := 0; number > 0 && i < len(t.Book.Allocations); i++ {
+		if t.Book.Allocations[i].Order == number {
+			last = i
 		}
 	}
-	e, steps := k.entries[last.Entry], len(k.c.Steps)
-	fee, err := money.ParseOffice(stated)
+	if last < 0 || t.Book.Allocations[last].Amount < 0 || t.Book.SumUnpaid(number) > 0 {
+		return reject("%.64q is no paid order. Choose an order whose debit is matched in full, and has not come back.",
+			"%.64q 不是已付的指令。请选择扣款已全部匹配、且未被退回的指令。", id)
+	}
+	t.Book.Allocations = slices.Clone(t.Book.Allocations)
+	a, paid := &t.Book.Allocations[last], t.Book.SumPaid(number)
+	arrived, err := money.ParseOffice(stated)
+	fee := paid - arrived
 	switch {
-	case err != nil || fee <= 0 || fee > last.Amount/feeShare:
-		return reject("State the fee that was deducted from %s, and not the amount that has arrived. It can be at most %s.",
-			"请填写从 %s 元中扣收的手续费，而不是到账金额。手续费不得超过 %s 元。", last.Amount, last.Amount/feeShare)
-	case e.SumOpen() > 0:
-		return refuse("A part of the entry %q is still open. First say what it is.", "流水 %q 尚有一部分待处理，请先说明其性质。", e.Serial)
+	case err == nil && fee <= 0:
+		return refuse("The order %s already counts with %s. If that is too little, reverse its debit, and record it again.",
+			"指令 %s 已按 %s 元计入。如该金额过低，请冲正其扣款后重新认定。", id, paid)
+	case err != nil || fee >= min(arrived, a.Amount) || fee > feeMax:
+		return reject("State what the payee has received of %s, and not the fee. The fee must be less than half of the "+
+			"payment, and at most %s.", "请填写 %s 元中收款方实收的金额，而不是手续费。手续费须少于付款的一半，且不超过 %s 元。", paid, feeMax)
 	}
-	k.release(t, func(a ledger.Allocation) bool { return a.Entry == e.ID && a.Order == number && a.Amount > 0 })
-	k.pay(t, e, e.SumOpen()-fee, number)
-	e.Rest = 0
-	k.c.Steps = append(k.c.Steps[:steps], ledger.BankStep{Kind: admin.AsOther, Entry: e.ID, Amount: fee})
-	if err = k.cancel(id); err == nil {
-		k.c.Steps[len(k.c.Steps)-1].Fee = fee
-	}
-	return err
+	k.lower(t)
+	a.Amount -= fee
+	t.Book.Orders[number-1].Amount -= fee
+	k.changed[a.Entry] = true
+	k.c.Steps = append(k.c.Steps, ledger.BankStep{
+		Kind: admin.AsOther, Entry: a.Entry, Transfer: t.Reference, Order: number, Amount: fee, Fee: fee,
+	})
+	return nil
 }
 
 // listDismissed returns the debits to a transfer's payee that quote it, and yet count as other business. A clerk may

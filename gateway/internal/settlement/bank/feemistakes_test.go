@@ -17,7 +17,7 @@ func withRecordedFee(t *testing.T, fee string, test func(m *month, reference str
 		m := &month{Country: w}
 		w.WantList(fuzhou, "400.00")
 		m.book(entry("1", beijing, -400_00, reference))
-		w.Must(w.Decide(fuzhou, reference+"-1", admin.AsFee, fee))
+		w.Must(w.Decide(fuzhou, reference+"-1", admin.AsArrived, (debt - w.ParseAmount(fee)).String()))
 		test(m, reference)
 	})
 }
@@ -45,13 +45,16 @@ func TestWrongReturnAfterAFeeIsReversed(t *testing.T) {
 func TestReversedFeeIsUndone(t *testing.T) {
 	t.Parallel()
 	withRecordedFee(t, "20.00", func(m *month, reference string) {
-		m.Reverse(fuzhou, reference+"-1")
+		wantText(m.Country, m.Decide(fuzhou, reference+"-1", admin.AsArrived, "398.00"), "reverse its debit")
+		wantText(m.Country, previewReversal(m.Country, reference+"-1"), "Nothing can be reversed")
+		m.Reverse(fuzhou, m.FindTransfer(fuzhou, beijing).Entries[0].ID)
+		m.WantList(fuzhou, "")
+		m.Must(m.Decide(fuzhou, "1", admin.AsPayment, reference+":400.00"))
 		s, x := m.ReadStatement(fuzhou), m.FindTransfer(fuzhou, beijing)
-		if x.Settled != "400.00" && len(s.Unidentified) == 0 {
-			m.T.Errorf("%s %s, other business %d\nnext: %s\nlist: %v\nthe right fee: %v", x.State, x.Settled,
-				len(s.OtherBusiness), clearing.FindNextStep(s).EN, m.TakeList(fuzhou).LeftOut,
-				m.Decide(fuzhou, reference+"-1", admin.AsFee, "2.00"))
+		if x.Settled != "400.00" || x.Issue != "" || len(s.Unidentified)+len(s.OtherBusiness) > 0 {
+			m.T.Errorf("%+v, open %+v, other business %+v", x, s.Unidentified, s.OtherBusiness)
 		}
+		m.WantList(fuzhou, "")
 	})
 }
 
@@ -63,9 +66,9 @@ func TestFeeThatWasTooLowIsRaised(t *testing.T) {
 		m.book(entry("2", beijing, -20, reference))
 		m.Must(m.Match(beijing, beijing, entry("1", fuzhou, 398_00, reference), entry("2", fuzhou, 20, reference)))
 		m.Work(five...)
-		if err := m.Decide(fuzhou, reference+"-1", admin.AsFee, "2.00"); err != nil {
+		if err := m.Decide(fuzhou, reference+"-1", admin.AsArrived, "398.00"); err != nil {
 			m.T.Errorf("the payee lacks 1.80: %v\nsecond order: %v\nreversal: %v\nnext: %s", err,
-				m.Decide(fuzhou, reference+"-2", admin.AsFee, "1.80"), previewReversal(m.Country, reference+"-1"),
+				m.Decide(fuzhou, reference+"-2", admin.AsArrived, "0.15"), previewReversal(m.Country, reference+"-1"),
 				clearing.FindNextStep(m.ReadStatement(fuzhou)).EN)
 		}
 	})
@@ -79,7 +82,7 @@ func TestFeeFromTheDifference(t *testing.T) {
 		m.book(entry("2", beijing, -4_00, reference))
 		m.Must(m.Match(beijing, beijing, entry("1", fuzhou, 396_00, reference), entry("2", fuzhou, 3_00, reference)))
 		m.Work(five...)
-		if err := m.Decide(fuzhou, reference+"-2", admin.AsFee, "1.00"); err != nil {
+		if err := m.Decide(fuzhou, reference+"-2", admin.AsArrived, "3.00"); err != nil {
 			m.T.Errorf("the payee lacks 1.00: %v\nnext: %s", err, clearing.FindNextStep(m.ReadStatement(fuzhou)).EN)
 		}
 	})
@@ -92,7 +95,7 @@ func TestFeeSummarySaysWhatHappened(t *testing.T) {
 		w.WantList(fuzhou, "400.00")
 		w.Must(w.Match(fuzhou, fuzhou, entry("1", beijing, -400_00, reference)))
 		c, err := w.Regions[fuzhou].Bank().PlanDecisions(w.T.Context(),
-			[]admin.BankDecision{{ID: reference + "-1", As: admin.AsFee, Fee: "2.00"}})
+			[]admin.BankDecision{{ID: reference + "-1", As: admin.AsArrived, Amount: "398.00"}})
 		w.Must(err)
 		shown := fmt.Sprint(*summarize(w, c))
 		if strings.Contains(shown, "未扣款") || strings.Contains(shown, "the money has not moved") {
@@ -112,7 +115,7 @@ func TestFeeOfAPartlyCanceledOrder(t *testing.T) {
 		w.Must(w.Decide(fuzhou, reference+"-1", admin.AsCancel))
 		w.WantList(fuzhou, "150.00")
 		m.book(entry("2", beijing, -150_00, reference))
-		if err := w.Decide(fuzhou, reference+"-1", admin.AsFee, "2.00"); err != nil {
+		if err := w.Decide(fuzhou, reference+"-1", admin.AsArrived, "248.00"); err != nil {
 			w.T.Errorf("the debit of 250.00 is matched and has had no fee: %v", err)
 		}
 	})

@@ -131,7 +131,8 @@ func (l *listing) addTransfer(t *ledger.OwnTransfer) error {
 	if hold.EN != "" {
 		l.leaveOut(t, "%s", "%s", hold)
 	} else if waiting := t.Amount - l.available[t]; waiting > 0 {
-		l.leaveOut(t, "%s waits for money that this region has not received yet.", "其中 %s 元须待本统筹区收到款项后再付。", waiting)
+		l.leaveOut(t, "%s waits for money that this region has not received yet. Only that part is left out.",
+			"其中 %s 元须待本统筹区收到款项后再付，未列入的只是这一部分。", waiting)
 	}
 	l.addUnpaid(t, l.list.Number == "" && hold.EN == "" && !l.isInDoubt(t) && t.Book.SumOrdered() <= t.Amount)
 	return l.addOrder(t, l.sumListable(t))

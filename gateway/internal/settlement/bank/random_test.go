@@ -200,7 +200,11 @@ func (o *office) deliverLessFee() {
 func (o *office) recordFee() {
 	if p := pick(o, o.filter(func(p *payment) bool { return p.fee > 0 })...); p != nil {
 		if a := o.findAllocation(p.debit); a.Amount > p.amount {
-			o.decide(admin.BankDecision{ID: bank.NameOrder(o.reference, a.Order), As: admin.AsFee, Fee: p.fee.String()})
+			order := bank.NameOrder(o.reference, a.Order)
+			arrived := o.sum(func(q *payment) bool { return q.arrived && o.findAllocation(q.debit).Order == a.Order })
+			if o.sum(func(q *payment) bool { return !q.arrived && o.findAllocation(q.debit).Order == a.Order }) == 0 {
+				o.decide(admin.BankDecision{ID: order, As: admin.AsArrived, Amount: arrived.String()})
+			}
 		}
 	}
 }

@@ -123,7 +123,7 @@ func (k *booking) listCancellations(t *ledger.OwnTransfer) []admin.BankDecision 
 		for _, p := range k.listReturnable(t, e) {
 			d := admin.BankDecision{ID: e.ID, As: admin.AsReturn, Of: []admin.BankShare{{ID: p.id}}}
 			// The approver sees the fee. A larger difference may have stayed with the payee, so operators must state it.
-			if fee := p.paid - e.SumOpen(); fee > 0 && fee <= p.paid/feeShare && !t.Incoming {
+			if fee := p.paid - e.SumOpen(); fee > 0 && fee <= p.paid/10 && !t.Incoming {
 				d.Fee = fee.String()
 			}
 			if k.mayReturn(e, t) {

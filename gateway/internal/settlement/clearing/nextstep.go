@@ -69,10 +69,10 @@ var steps = []step{
 		"differs",
 		hasTransfer(needsInquiry),
 		"A transfer's entries differ from its amount. Ask the bank. If an excess has made up a fee that was deducted on " +
-			"the way, run gateway clearing assign ORDER=fee:AMOUNT. Otherwise have it returned, and run gateway clearing " +
-			"match FILE.",
-		"有划款的流水与其金额不符。请向银行核实。多付的款项如是补足途中扣收的手续费，请执行 gateway clearing assign ORDER=fee:AMOUNT；" +
-			"否则须退回，然后执行 gateway clearing match FILE。",
+			"the way, the payer runs gateway clearing assign ORDER=arrived:AMOUNT. Otherwise have it returned, and run " +
+			"gateway clearing match FILE.",
+		"有划款的流水与其金额不符。请向银行核实。多付的款项如是补足途中扣收的手续费，" +
+			"由付款方执行 gateway clearing assign ORDER=arrived:AMOUNT；否则须退回，然后执行 gateway clearing match FILE。",
 	},
 	{
 		"held",
@@ -105,9 +105,9 @@ var steps = []step{
 		"wait_for_payee",
 		hasTransfer(func(x admin.ClearingTransfer) bool { return x.State == admin.TransferPaid }),
 		"Wait for the payee to confirm the transfer. If it does not, ask the payee and the bank where the money is. If " +
-			"the bank confirms that a fee was deducted on the way, run gateway clearing assign ORDER=fee:AMOUNT.",
+			"the bank confirms that a fee was deducted on the way, run gateway clearing assign ORDER=arrived:AMOUNT.",
 		"请等待收款方确认到账。如迟迟未确认，请向收款方和银行查询款项去向。如银行确认途中扣收了手续费，" +
-			"请执行 gateway clearing assign ORDER=fee:AMOUNT。",
+			"请执行 gateway clearing assign ORDER=arrived:AMOUNT。",
 	},
 	{
 		"wait_for_clearing",

@@ -64,7 +64,7 @@ func (w *Country) Reverse(at federation.Region, id string) {
 }
 
 // Decide lets a region's operators decide about an order, or about the open entry whose serial is id. Each of the
-// targets can have a colon and an amount, which is the fee of a return. The only target of a fee is its amount.
+// targets can have a colon and an amount, which is the fee of a return. For arrived, the only target is the amount.
 func (w *Country) Decide(at federation.Region, id, as string, targets ...string) error {
 	d := admin.BankDecision{ID: id, As: as}
 	for _, e := range w.ReadStatement(at).Unidentified {
@@ -79,8 +79,8 @@ func (w *Country) Decide(at federation.Region, id, as string, targets ...string)
 		}
 		d.Of = append(d.Of, admin.BankShare{ID: of, Amount: amount})
 	}
-	if as == admin.AsFee {
-		d.Fee, d.Of = targets[0], nil
+	if as == admin.AsArrived {
+		d.Amount, d.Of = targets[0], nil
 	}
 	c, err := w.Regions[at].Bank().PlanDecisions(w.T.Context(), []admin.BankDecision{d})
 	if err != nil {

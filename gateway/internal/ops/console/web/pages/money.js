@@ -181,7 +181,17 @@ function tabulateIrregular(c) {
     ]),
     below: [
       c.more_irregular && drawNote("warn", t("异常项过多，以上只是一部分。", "There are more items than are listed.")),
-      next && drawCommand(`gateway clearing settle ${next.id} --as paid --reference TEXT --admin URL`),
+      next && [
+        h(
+          "p.muted",
+          {},
+          t(
+            "款项已以其他方式付清的用 paid，不再追收的用 written_off。请把 TEXT 换成银行流水号或书面决定的编号。",
+            "Use paid if the money was paid in another way, and written_off if it is given up. Replace TEXT with the number of the bank transfer or the written decision.",
+          ),
+        ),
+        drawCommand(`gateway clearing settle ${next.id} --as paid --reference TEXT --admin URL`),
+      ],
     ],
   };
   return c.irregular ? [table] : [];

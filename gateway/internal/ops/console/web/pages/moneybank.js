@@ -53,6 +53,14 @@ function isConfirmedByHand(x) {
   return !!(x.incoming ? x.received : x.paid) && moved < parseFen(x.settled);
 }
 
+/** @param {api.ClearingTransfer} x */
+function describeWaiting(x) {
+  const [payable, listed] = [x.listable, x.instructed_amount].map(formatMoney);
+  if (x.listable) return t(`待收齐，可先付 ${payable}`, `Collect first, ${payable} available`);
+  if (x.instructed_amount) return t(`待收齐，${listed} 已列入清单`, `Collect first, ${listed} instructed`);
+  return t("待收齐后再付", "Collect first");
+}
+
 /** @type {(x: api.ClearingTransfer) => Cell} */
 function judgeTransfer(x) {
   const problem = new Map([
@@ -65,14 +73,9 @@ function judgeTransfer(x) {
   if (x.issue) return { level: x.issue === "partial" ? "warn" : "down", text: problem ?? x.issue };
   if (x.possibly_paid)
     return { level: "down", text: t("可能已付，请先匹配对账单", "Possibly paid: match a statement") };
-  const [day, part] = [formatTime(x.instructed).slice(0, 10), formatMoney(x.available)];
+  const day = formatTime(x.instructed).slice(0, 10);
   const states = new Map([
-    [
-      "waiting",
-      x.available
-        ? t(`待收齐，可先付 ${part}`, `Collect first, ${part} available`)
-        : t("待收齐后再付", "Collect first"),
-    ],
+    ["waiting", describeWaiting(x)],
     ["due", x.instructed ? t(`${day} 已列入清单`, `Instructed on ${day}`) : t("待付", "Due")],
     ["paid", t("已付，待收款方确认", "Paid, not confirmed")],
     ["confirmed", t("已到账", "Confirmed")],

@@ -43,13 +43,13 @@ export function drawChoice(item, as, label) {
 export function drawFeeChoice(o) {
   const d = readChoice(o);
   /** @param {Event} event */
-  const oninput = (event) => editChoice(o, (now) => Object.assign(now, { fee: findField(event).value.trim() }));
-  const label = t("银行扣收的手续费", "Fee that the bank kept");
+  const oninput = (event) => editChoice(o, (now) => Object.assign(now, { amount: findField(event).value.trim() }));
+  const label = t("收款方实收的金额", "Amount that the payee has received");
   return h(
     "div.stack",
-    {},
-    drawChoice(o, "fee", t("途中扣费", "Fee deducted")),
-    d?.as === "fee" && drawField(label, "fee", { value: d.fee, inputmode: "decimal", oninput }),
+    { id: `decide-${o.id}-${o.amount}` },
+    drawChoice(o, "arrived", t("途中扣费", "Fee deducted")),
+    d?.as === "arrived" && drawField(label, "arrived", { value: d.amount, inputmode: "decimal", oninput }),
   );
 }
 
@@ -164,7 +164,7 @@ export function drawChoices(e, c, own) {
 export function drawSubmission(items) {
   const decisions = items.flatMap((item) => readChoice(item) ?? []);
   const unfinished = decisions.some((d) =>
-    d.as === "fee" ? !d.fee : ["payment", "return"].includes(d.as) && !d.of?.length,
+    d.as === "arrived" ? !d.amount : ["payment", "return"].includes(d.as) && !d.of?.length,
   );
   return drawAct({
     name: "assign",

@@ -41,6 +41,10 @@ function drawTotals(c) {
 /** The node chooses the step, as it does for the command. @param {api.Clearing} c */
 function describeStep(c) {
   const listable = formatMoney(addUp(listOwnTransfers(c), (x) => parseFen(x.listable)).yuan);
+  const ifLost = t(
+    "如清单在交给银行之前丢失，请再次点击“下载付款清单”；得不到副本的，请在“更多”的“付款指令”中取消该指令，再下载新的清单。",
+    " If a list was lost before the bank got it, press Download the list again. If that offers no copy, cancel the order under More, and download a new list.",
+  );
   /** @type {Record<string, string>} */
   const steps = {
     dispute: t(
@@ -65,8 +69,8 @@ function describeStep(c) {
       "Some transfers may already have been paid. Upload a current statement. If the bank has no other debit and no pending order, cancel the assumed order under Orders.",
     ),
     differs: t(
-      "有划款的流水与其金额不符。请向银行核实。同一笔流水被认定了两次的，请在“更多”中冲正；多付的款项是补足途中扣收的手续费的，请在原指令处点击“途中扣费”；确属多付的须退回，然后上传新的对账单。",
-      "A transfer's entries differ from its amount. Ask the bank. If one row was counted twice, reverse it under More. If an excess has made up a fee that was deducted on the way, press Fee deducted at the first order. Otherwise have any excess returned, and upload a new statement.",
+      "有划款的流水与其金额不符。请向银行核实。同一笔流水被认定了两次的，请在“更多”中冲正；多付的款项是补足途中扣收的手续费的，由付款方在原指令处点击“途中扣费”；确属多付的须退回，然后上传新的对账单。",
+      "A transfer's entries differ from its amount. Ask the bank. If one row was counted twice, reverse it under More. If an excess has made up a fee that was deducted on the way, the payer presses Fee deducted at the first order. Otherwise have any excess returned, and upload a new statement.",
     ),
     held: t(
       "有划款暂不能支付。请点击“下载付款清单”查看原因。",
@@ -76,10 +80,11 @@ function describeStep(c) {
       "有划款只收到一部分。请上传最新的对账单。如差额是银行扣收的手续费，请付款方登记，其下一份付款清单将补足差额。",
       "A transfer has arrived only in part. Upload a current statement. If a bank has kept a fee, ask the payer to record it. The payer's next list then has the difference.",
     ),
-    match: t(
-      "银行划款后，请上传其对账单。如该笔款项所在的行被跳过，请填写其行号后重新上传。如清单在交给银行之前丢失，请再次点击“下载付款清单”；得不到副本的，请在“更多”的“付款指令”中取消该指令，再下载新的清单。",
-      "When the bank has moved the money, upload its statement. If the payment's row is skipped, upload it again with that row's number. If a list was lost before the bank got it, press Download the list again. If that offers no copy, cancel the order under More, and download a new list.",
-    ),
+    match:
+      t(
+        "银行划款后，请上传其对账单。如该笔款项所在的行被跳过，请填写其行号后重新上传。",
+        "When the bank has moved the money, upload its statement. If the payment's row is skipped, upload it again with that row's number.",
+      ) + (listOwnTransfers(c).some((x) => x.orders?.some((o) => o.state === "unpaid")) ? ifLost : ""),
     do_not_pay: t(
       "请勿支付“不得付款的批次”，处理方法见该表。",
       "Pay none of the rounds that must not be paid. Their table says what to do.",
