@@ -98,6 +98,7 @@ func (j Judge) AddAlarms(v ledger.View, cases []admin.Case) error {
 	})
 	ended := []string{
 		ledger.AlarmShortfall, ledger.AlarmRefundFailed, "notice_failing", "under_way", causeReleaseUnconfirmed,
+		causeStillOwed,
 	}
 	var all error
 	for i := range cases {

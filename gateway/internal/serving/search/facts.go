@@ -54,6 +54,7 @@ func convertPayment(p *ledger.PaymentRecord) *wirepb.PaymentFacts {
 		Patient: &wirepb.MaskedPerson{Number: b.MaskedNumber, Name: b.MaskedName, Region: b.Region},
 		Amount:  p.Amount.Fen(), Shortfall: p.Shortfall().Fen(), Platform: p.Request.Platform,
 		Changes: listChanges[payment.State]("payment", p.StateChanges), Repaid: p.Repaid.Fen(),
+		IsOwed: p.Reversal != nil && !p.Reversal.IsSettled && p.ReversalStep() == payment.ReversalFailed,
 	}
 	if p.Status() == payment.Declined && len(p.Declines) > 0 {
 		out.Code = string(p.Declines[0].Code)

@@ -29,6 +29,8 @@ const (
 // causeReleaseUnconfirmed has no deadline, because a peer's outage must not make a finished payment overdue.
 const causeReleaseUnconfirmed = "release_unconfirmed"
 
+const causeStillOwed = "still_owed"
+
 // Judge sees open things from one region at one time.
 type Judge struct {
 	Self string
@@ -77,6 +79,10 @@ var causes = map[string]cause{
 	"refund_failed": {
 		admin.OwnerPlatform, "退费失败。", "A refund has failed.",
 		"待参保地排除原因后重新发起退费。", "Request the refund again after the payer's region has fixed the cause.",
+	},
+	causeStillOwed: {
+		admin.OwnerOperators, "该账单已冲正，但仍有款项未退还。", "The bill was reversed, but some money has not been returned.",
+		"请按就医地的告警处理。", "Follow the alarm in the visit region.",
 	},
 	"notice_failing": {
 		admin.OwnerPlatform, "平台的通知地址调用失败。", "Notices cannot be delivered to the platform's webhook address.",
@@ -269,6 +275,8 @@ func (j Judge) judgeAftermath(p *wirepb.PaymentFacts) *admin.Step {
 	switch {
 	case p.GetRefund() != nil && (!p.GetRefund().GetFailed() || p.GetRepaid() == 0): // No refund can follow a payout.
 		return j.judgeRefund(p.GetRefund())
+	case p.GetIsOwed():
+		return j.newStep(causeStillOwed, origin, changed.Add(personWithin))
 	case p.GetShortfall() > 0:
 		return j.newStep("shortfall", origin, changed.Add(personWithin))
 	case p.GetNotice() == noticeFailing:

@@ -127,7 +127,8 @@ func (c *billCall) mayBeOutdated(r client.BillResult, payments []api.BillPayment
 			own += p.Paid + p.Open
 		case c.payment == nil || !p.Facts.IsOtherBill(c.payment.BillFacts()):
 			others, hasOther = others+p.Paid+p.Open, hasOther || p.ID != ""
-			hasLater = hasLater || c.payment == nil && p.Paid+p.Open > 0 && (p.IsUndecided || p.Changed.After(c.record.At))
+			hasLater = hasLater || c.payment == nil && p.Paid+p.Open > 0 &&
+				(p.ID == "" || p.IsUndecided || p.Changed.After(c.record.At))
 		}
 	}
 	due, _ := money.Parse(r.CashDue) // An amount that the result lacks is zero.

@@ -4600,7 +4600,8 @@ type PaymentFacts struct {
 	Notice        string                 `protobuf:"bytes,15,opt,name=notice,proto3" json:"notice,omitempty"` // of the present status: taken, waiting, failing, no_address, unknown
 	Code          string                 `protobuf:"bytes,16,opt,name=code,proto3" json:"code,omitempty"`     // why it was declined
 	Changes       []*TraceEvent          `protobuf:"bytes,17,rep,name=changes,proto3" json:"changes,omitempty"`
-	Repaid        int64                  `protobuf:"varint,18,opt,name=repaid,proto3" json:"repaid,omitempty"` // what operators have returned to the payers in another way
+	Repaid        int64                  `protobuf:"varint,18,opt,name=repaid,proto3" json:"repaid,omitempty"`               // what operators have returned to the payers in another way
+	IsOwed        bool                   `protobuf:"varint,19,opt,name=is_owed,json=isOwed,proto3" json:"is_owed,omitempty"` // a reversal has failed, and not all of its money is repaid
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4759,6 +4760,13 @@ func (x *PaymentFacts) GetRepaid() int64 {
 		return x.Repaid
 	}
 	return 0
+}
+
+func (x *PaymentFacts) GetIsOwed() bool {
+	if x != nil {
+		return x.IsOwed
+	}
+	return false
 }
 
 // HoldFacts is a hold at its home, or a leg at the origin.
@@ -5425,7 +5433,7 @@ const file_wire_proto_rawDesc = "" +
 	"\fMaskedPerson\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
-	"\x06region\x18\x03 \x01(\tR\x06region\"\xc5\x04\n" +
+	"\x06region\x18\x03 \x01(\tR\x06region\"\xde\x04\n" +
 	"\fPaymentFacts\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12\x18\n" +
@@ -5445,7 +5453,8 @@ const file_wire_proto_rawDesc = "" +
 	"\x06notice\x18\x0f \x01(\tR\x06notice\x12\x12\n" +
 	"\x04code\x18\x10 \x01(\tR\x04code\x124\n" +
 	"\achanges\x18\x11 \x03(\v2\x1a.gongji.wire.v1.TraceEventR\achanges\x12\x16\n" +
-	"\x06repaid\x18\x12 \x01(\x03R\x06repaid\"\xe3\x04\n" +
+	"\x06repaid\x18\x12 \x01(\x03R\x06repaid\x12\x17\n" +
+	"\ais_owed\x18\x13 \x01(\bR\x06isOwed\"\xe3\x04\n" +
 	"\tHoldFacts\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
