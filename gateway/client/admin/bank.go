@@ -22,7 +22,7 @@ type BankEntry struct {
 
 	// Whole is the amount in the statement, if Amount is only the part that counts for Transfer or is still open.
 	Whole string `json:"whole,omitempty"`
-	Fee   string `json:"fee,omitempty"` // what the bank has kept of a return
+	Fee   string `json:"fee,omitempty"` // what a bank has kept of a return, or of a payment on its way
 
 	Label string    `json:"label,omitempty"` // the bank's word for the kind of row, such as 退汇
 	Help  *BankHelp `json:"help,omitempty"`

@@ -75,7 +75,7 @@ type Allocation struct {
 	Entry  string
 	Order  int          // zero at the payee
 	Amount money.Amount // negative for a return
-	Fee    money.Amount // what the bank has kept of a return
+	Fee    money.Amount // what a bank has kept of a return, or of a payment, whose order is then that much lower
 	// Undecided marks a return that release 0.4.0 has counted without a decision. It belongs to no order.
 	Undecided bool
 }

@@ -52,6 +52,7 @@ func describeStep(s ledger.BankStep, e *ledger.BankEntry, t *ledger.OwnTransfer)
 		admin.AsPayment:  say("¥%s pays %s: %s", "¥%s 计入 %s：%s", s.Amount, of, row),
 		admin.AsReturn:   say("¥%s is the return of %s: %s", "¥%s 是 %s 的退回：%s", s.Amount, of, row),
 		admin.AsOther:    say("¥%s is other business: %s", "¥%s 属于其他业务：%s", s.Amount, row),
+		admin.AsArrived:  say("¥%s of order %s has reached the payee: %s", "¥%s 是指令 %s 的实收金额：%s", s.Amount, of, row),
 		bank.StepReopen:  say("¥%s is open again: %s", "¥%s 重新列为待处理：%s", s.Amount, row),
 		admin.AsCancel:   say("¥%s of order %s is unpaid, and is canceled", "¥%s 未扣款，取消指令 %s", s.Amount, of),
 		bank.StepRestore: say("¥%s of order %s is no longer canceled", "¥%s 恢复有效，指令为 %s", s.Amount, of),
@@ -72,7 +73,7 @@ func describeRisks(book *bank.Book, s ledger.BankStep, e *ledger.BankEntry, t *l
 			all = admin.Words{ZH: all.ZH + w.ZH, EN: strings.TrimSpace(all.EN + " " + w.EN)}
 		}
 	}
-	add(s.Kind == admin.AsOther && s.Transfer != "" && s.Fee == 0,
+	add(s.Kind == admin.AsOther && s.Transfer != "",
 		"WARNING: the entry %q may pay or return transfer %s, which could then be paid twice or stay unpaid.",
 		"注意：流水 %q 可能是划款 %s 的付款或退回。如认定有误，该划款可能重复支付或漏付。",
 		e.Serial, s.Transfer)
@@ -96,8 +97,9 @@ func describeRisks(book *bank.Book, s ledger.BankStep, e *ledger.BankEntry, t *l
 	add(cancels && s.Assumed, "¥%s enters the assumed order, because a copy or a lost list may have paid it again. It is "+
 		"ordered again only when that order is canceled too.",
 		"¥%s 转入推定指令，因为可能已按副本或丢失的清单再次支付。取消该推定指令之后，才会再次列入清单。", s.Freed)
-	add(cancels && !t.Received.Stands(), "The payee %s has not confirmed the transfer.", "收款方%s尚未确认到账。", peer)
-	add(cancels && t.Received.Stands(), "WARNING: the payee %s has confirmed the transfer.", "注意：收款方%s已确认到账。", peer)
+	lowers := cancels || s.Kind == admin.AsArrived
+	add(lowers && !t.Received.Stands(), "The payee %s has not confirmed the transfer.", "收款方%s尚未确认到账。", peer)
+	add(lowers && t.Received.Stands(), "WARNING: the payee %s has confirmed the transfer.", "注意：收款方%s已确认到账。", peer)
 	add(cancels && e.ID != "" && !s.Foreign, "The return comes from the payee's account %q.", "退回来自收款方账户 %q。", e.Account)
 	add(s.Foreign && (cancels || e.Amount == s.Amount || e.Incoming),
 		"WARNING: the entry %q has the account %q, which does not belong to %s.", "注意：流水 %q 的对方账号 %q 不属于%s。", e.Serial,
@@ -105,7 +107,7 @@ func describeRisks(book *bank.Book, s ledger.BankStep, e *ledger.BankEntry, t *l
 	add(s.Foreign && cancels, "Funding from a third party is no return.", "财政拨款不是退回。")
 	add(s.Fee > 0, "WARNING: ¥%s is recorded as the bank's fee, and so has not reached the payee.",
 		"注意：¥%s 记为银行手续费，视为收款方未收到。", s.Fee)
-	add(s.Fee > 0 && s.Kind == admin.AsOther, "That amount can be paid again.", "该金额可再次支付。")
+	add(s.Kind == admin.AsArrived && t.Book.SumOrdered() < t.Amount, "The fee can be paid again.", "该手续费可再次支付。")
 	twin := cmp.Or(append(book.ListTwins(e), new(ledger.BankEntry))...)
 	add(s.Repeated && twin.ID != "",
 		"WARNING: the entries %q and %q have the same day, amount and reference. If they are one row from two downloads, "+
@@ -171,6 +173,7 @@ const (
 	changeCopy = iota
 	changeCancel
 	changeReturn
+	changeArrived
 	changePaid
 	changeReceived
 	changeRestore
@@ -184,6 +187,7 @@ func listBankChanges() []*total {
 		changeCopy:     newTotal("confirm that no copy was paid, and pay again", "确认副本未付并再次支付"),
 		changeCancel:   newTotal("cancel orders of", "取消指令"),
 		changeReturn:   newTotal("record returns of", "认定退回"),
+		changeArrived:  newTotal("count orders with what has arrived, which is", "按实收金额计入指令"),
 		changePaid:     newTotal("count as paid", "记为已付"),
 		changeReceived: newTotal("count as received", "记为已收"),
 		changeRestore:  newTotal("restore orders of", "恢复指令"),
@@ -228,6 +232,7 @@ func describeSteps(
 		kind := map[string]int{
 			admin.AsCancel: changeCancel, admin.AsReturn: changeReturn, admin.AsPayment: changePaid,
 			admin.AsOther: changeOther, bank.StepRestore: changeRestore, bank.StepReopen: changeOpen,
+			admin.AsArrived: changeArrived,
 		}[s.Kind]
 		if confirmsCopy(book, s, t) {
 			kind = changeCopy

@@ -161,7 +161,7 @@ func (b *Book) sumReturnable(t *ledger.OwnTransfer, order int, back *ledger.Bank
 	for _, a := range t.Book.Allocations {
 		if e := b.entries[a.Entry]; a.Order == order && a.Amount > 0 &&
 			(e.Day > back.Day || slices.Contains(e.After, back.ID)) {
-			sum -= a.Amount
+			sum -= a.Amount - a.Fee
 		}
 	}
 	return sum

@@ -95,6 +95,9 @@ func (k *booking) release(t *ledger.OwnTransfer, chosen func(ledger.Allocation) 
 		if a.Amount > 0 {
 			k.lower(t)
 		}
+		if a.Amount > 0 && a.Fee > 0 {
+			t.Book.Orders[a.Order-1].Amount += a.Fee
+		}
 		e, amount := k.entries[a.Entry], max(a.Amount, -a.Amount)
 		if e.Rest, e.Why, e.Accepted = e.Rest+amount, WhyReversed, false; e.Rest >= e.Amount {
 			e.Rest, e.Transfer = 0, ""

@@ -82,7 +82,7 @@ func TestFeeOnTheWayIsMadeUp(t *testing.T) {
 		wantText(w, clearing.FindNextStep(w.ReadStatement(beijing)), "ask the payer to record it")
 		wantText(w, clearing.FindNextStep(w.ReadStatement(fuzhou)), "ORDER=arrived:AMOUNT")
 
-		for _, wrong := range []string{"2.00", "200.00", "0", "-398.00", ""} {
+		for _, wrong := range []string{"2.00", "200.00", "0", "-398.00", "400.01", ""} {
 			wantText(w, w.Decide(fuzhou, reference+"-1", admin.AsArrived, wrong), "and not the fee")
 		}
 		w.Must(w.Decide(fuzhou, reference+"-1", admin.AsArrived, "398.00"))
@@ -96,8 +96,9 @@ func TestFeeOnTheWayIsMadeUp(t *testing.T) {
 		w.WantList(fuzhou, "")
 		w.WantList(beijing, "2.00")
 		paid := w.ReadStatement(fuzhou)
-		if paid.NextStep != "none" || len(paid.OtherBusiness) != 1 || paid.OtherBusiness[0].Amount != "2.00" {
-			t.Errorf("next step %s, other business %+v", paid.NextStep, paid.OtherBusiness)
+		if debits := w.FindTransfer(fuzhou, beijing).Entries; paid.NextStep != "none" || debits[0].Fee != "2.00" ||
+			paid.Balances[0].Closing != "0.00" {
+			t.Errorf("next step %s, debits %+v, balances %+v", paid.NextStep, debits, paid.Balances)
 		}
 		if x := w.FindTransfer(beijing, fuzhou); x.Issue != "" || x.Settled != "400.00" {
 			t.Errorf("the payee has %+v", x)

@@ -43,7 +43,7 @@ func (b *Book) describeOrders(t *ledger.OwnTransfer) []admin.BankOrder {
 			state = admin.OrderUnpaid
 		}
 		all = append(all, admin.BankOrder{
-			ID: NameOrder(t.Reference, i+1), List: o.List, At: o.At, Account: o.Account, Amount: o.Amount.String(),
+			ID: NameOrder(t.Reference, i+1), List: o.List, At: o.At, Account: o.Account, Amount: sumListed(t, i+1).String(),
 			Paid: t.Book.SumPaid(i + 1).String(), State: state, Copies: max(o.Prints-1, 0),
 		})
 	}
@@ -246,11 +246,11 @@ func (s *balance) addTransfer(month date.Date, t *ledger.OwnTransfer) {
 		s.settled += sign * t.Amount
 	}
 	for _, e := range t.ListShares() {
-		if e.Amount += e.Fee; !e.Incoming {
+		if !e.Incoming {
 			e.Amount = -e.Amount
 		}
 		if !e.Void {
-			s.addMoved(month, e.Day, e.Amount)
+			s.addMoved(month, e.Day, e.Amount-sign*e.Fee)
 		}
 	}
 	if byHand := t.SumByHand(); byHand > 0 {

@@ -14,9 +14,11 @@ import (
 // feeMax limits the harm of a mistyped amount, because the difference is paid again.
 const feeMax money.Amount = 200_00
 
-// recordArrival lowers a paid order and its last debit's allocation to what the payee has received. The rest of that
-// debit is then other business. Reversing the debit undoes this.
+// recordArrival sets the fee of a paid order's last debit, so that the order counts with what the payee has received.
 func (k *booking) recordArrival(id, stated string) error {
+	if k.in.Format < ledger.FormatResults { // Older nodes know only the fees of returns.
+		return refuse("Finish the upgrade of all nodes before you record a fee.", "请先完成所有节点的升级，再登记手续费。")
+	}
 	t, number := k.findOrder(id)
 	last := -1
 	for i := 0; number > 0 && i < len(t.Book.Allocations); i++ {
@@ -31,23 +33,33 @@ func (k *booking) recordArrival(id, stated string) error {
 	t.Book.Allocations = slices.Clone(t.Book.Allocations)
 	a, paid := &t.Book.Allocations[last], t.Book.SumPaid(number)
 	arrived, err := money.ParseOffice(stated)
-	fee := paid - arrived
+	fee := a.Fee + paid - arrived
 	switch {
-	case err == nil && fee <= 0:
-		return refuse("The order %s already counts with %s. If that is too little, reverse its debit, and record it again.",
-			"指令 %s 已按 %s 元计入。如该金额过低，请冲正其扣款后重新认定。", id, paid)
-	case err != nil || fee >= min(arrived, a.Amount) || fee > feeMax:
+	case err != nil || fee < 0 || 2*fee >= a.Amount || fee > feeMax:
 		return reject("State what the payee has received of %s, and not the fee. The fee must be less than half of the "+
-			"payment, and at most %s.", "请填写 %s 元中收款方实收的金额，而不是手续费。手续费须少于付款的一半，且不超过 %s 元。", paid, feeMax)
+			"payment, and at most %s.", "请填写 %s 元中收款方实收的金额，而不是手续费。手续费须少于付款的一半，且不超过 %s 元。",
+			paid+a.Fee, feeMax)
+	case arrived == paid:
+		return refuse("The order %s already counts with %s.", "指令 %s 已按 %s 元计入。", id, paid)
 	}
 	k.lower(t)
-	a.Amount -= fee
-	t.Book.Orders[number-1].Amount -= fee
-	k.changed[a.Entry] = true
+	t.Book.Orders[number-1].Amount += arrived - paid
+	a.Fee, k.changed[a.Entry] = fee, true
 	k.c.Steps = append(k.c.Steps, ledger.BankStep{
-		Kind: admin.AsOther, Entry: a.Entry, Transfer: t.Reference, Order: number, Amount: fee, Fee: fee,
+		Kind: admin.AsArrived, Entry: a.Entry, Transfer: t.Reference, Order: number, Amount: arrived, Fee: fee,
 	})
 	return nil
+}
+
+// sumListed returns an order's amount on its payment list, before any fee has lowered it.
+func sumListed(t *ledger.OwnTransfer, order int) money.Amount {
+	sum := t.Book.Orders[order-1].Amount
+	for _, a := range t.Book.Allocations {
+		if a.Order == order && a.Amount > 0 {
+			sum += a.Fee
+		}
+	}
+	return sum
 }
 
 // listDismissed returns the debits to a transfer's payee that quote it, and yet count as other business. A clerk may

@@ -69,11 +69,12 @@ func TestRowOfABatchAfterAFee(t *testing.T) {
 	}
 }
 
-// TestFeeThatWasTooHighIsLowered: the clerk has typed 380.00 for 398.00, and does what the rejection says.
+// TestFeeThatWasTooHighIsLowered: the clerk has typed 380.00 and then 390.00 for 398.00, and starts again.
 func TestFeeThatWasTooHighIsLowered(t *testing.T) {
 	t.Parallel()
 	withRecordedFee(t, "20.00", func(m *month, reference string) {
-		wantText(m.Country, m.Decide(fuzhou, reference+"-1", admin.AsArrived, "398.00"), "reverse its debit")
+		m.Must(m.Decide(fuzhou, reference+"-1", admin.AsArrived, "390.00"))
+		m.WantState(fuzhou, beijing, "due 390.00 partial")
 		m.Reverse(fuzhou, m.FindTransfer(fuzhou, beijing).Entries[0].ID)
 		for len(m.ReadStatement(fuzhou).Unidentified) > 0 {
 			takeAdvice(m.Country, fuzhou, "1", admin.AsPayment)

@@ -45,7 +45,6 @@ func TestWrongReturnAfterAFeeIsReversed(t *testing.T) {
 func TestReversedFeeIsUndone(t *testing.T) {
 	t.Parallel()
 	withRecordedFee(t, "20.00", func(m *month, reference string) {
-		wantText(m.Country, m.Decide(fuzhou, reference+"-1", admin.AsArrived, "398.00"), "reverse its debit")
 		wantText(m.Country, previewReversal(m.Country, reference+"-1"), "Nothing can be reversed")
 		m.Reverse(fuzhou, m.FindTransfer(fuzhou, beijing).Entries[0].ID)
 		m.WantList(fuzhou, "")

@@ -154,7 +154,7 @@ func (b *Book) sumLists() {
 	for _, t := range b.Transfers {
 		for i, o := range t.Book.Orders {
 			b.lists[o.List] += t.Book.SumUnpaid(i + 1)
-			b.listed[o.List] += o.Amount
+			b.listed[o.List] += sumListed(t, i+1)
 		}
 	}
 }
@@ -190,7 +190,7 @@ func (b *Book) findRepeatedShare(e *ledger.BankEntry, t *ledger.OwnTransfer) mon
 	var latest date.Date
 	for i, o := range t.Book.Orders {
 		if e.Day >= date.Of(o.At) && slices.Contains(b.listBatches(t, i+1), e.Amount) {
-			share, latest = share+o.Amount, date.Of(o.At)
+			share, latest = share+sumListed(t, i+1), date.Of(o.At)
 		}
 	}
 	for _, a := range t.Book.Allocations {
@@ -209,7 +209,7 @@ func (b *Book) findRepeatedShare(e *ledger.BankEntry, t *ledger.OwnTransfer) mon
 func (b *Book) listAmounts(t *ledger.OwnTransfer) []money.Amount {
 	amounts := []money.Amount{t.Amount, t.Amount - t.Book.SumAllocated(), b.available[t] - t.Book.SumOrdered()}
 	for i, o := range t.Book.Orders {
-		if amounts = append(amounts, o.Amount, t.Book.SumUnpaid(i+1)); o.List != "" && t.Book.SumUnpaid(i+1) > 0 {
+		if amounts = append(amounts, sumListed(t, i+1), t.Book.SumUnpaid(i+1)); o.List != "" && t.Book.SumUnpaid(i+1) > 0 {
 			amounts = append(amounts, b.lists[o.List])
 		}
 		amounts = append(amounts, b.listBatches(t, i+1)...)

@@ -199,7 +199,7 @@ func (o *office) deliverLessFee() {
 // recordFee does so whenever the whole debit counts, even if the office has done it before a restore.
 func (o *office) recordFee() {
 	if p := pick(o, o.filter(func(p *payment) bool { return p.fee > 0 })...); p != nil {
-		if a := o.findAllocation(p.debit); a.Amount > p.amount {
+		if a := o.findAllocation(p.debit); a.Amount-a.Fee > p.amount {
 			order := bank.NameOrder(o.reference, a.Order)
 			arrived := o.sum(func(q *payment) bool { return q.arrived && o.findAllocation(q.debit).Order == a.Order })
 			if o.sum(func(q *payment) bool { return !q.arrived && o.findAllocation(q.debit).Order == a.Order }) == 0 {

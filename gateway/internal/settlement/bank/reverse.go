@@ -85,7 +85,7 @@ func (k *booking) reverseEntry(e *ledger.BankEntry) error {
 		for _, a := range t.Book.Allocations {
 			switch {
 			case a.Entry != e.ID || !slices.Contains(t.Book.Allocations, a):
-			case a.Amount > 0 && (isCanceled(t, a.Order) || a.Amount > t.Book.SumPaid(a.Order)):
+			case a.Amount > 0 && (isCanceled(t, a.Order) || a.Amount-a.Fee > t.Book.SumPaid(a.Order)):
 				rest, kept = rest-a.Amount, t.Reference
 			case !isCanceled(t, a.Order):
 				k.release(t, func(other ledger.Allocation) bool { return other == a })

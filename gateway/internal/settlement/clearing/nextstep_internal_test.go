@@ -14,7 +14,7 @@ func TestMoneyPageHasEveryStep(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, s := range steps {
-		if !strings.Contains(string(page), " "+s.name+": t(") {
+		if !strings.Contains(string(page), "\n    "+s.name+":") {
 			t.Errorf("the page has no words for the step %s", s.name)
 		}
 	}

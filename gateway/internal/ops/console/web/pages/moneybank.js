@@ -49,7 +49,7 @@ export const parseFen = (yuan = "0") => BigInt(yuan.replace(".", ""));
 function isConfirmedByHand(x) {
   const moved = (x.entries ?? [])
     .filter((e) => !e.void)
-    .reduce((sum, e) => sum + (parseFen(e.amount) + parseFen(e.fee)) * (e.incoming === !!x.incoming ? 1n : -1n), 0n);
+    .reduce((sum, e) => sum + parseFen(e.amount) * (e.incoming === !!x.incoming ? 1n : -1n) - parseFen(e.fee), 0n);
   return !!(x.incoming ? x.received : x.paid) && moved < parseFen(x.settled);
 }
 

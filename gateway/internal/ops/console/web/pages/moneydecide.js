@@ -11,7 +11,7 @@ import { formatMoney, nameRegion, t } from "../words.js";
 
 /** A choice lasts as long as the tab. It is one operator's, and lapses if the amount or the state changes. @param {Item} item */
 const nameChoice = (item) =>
-  `decision ${state.caller?.operator} ${item.id} ${item.amount} ${"state" in item ? item.state : ""}`;
+  `decision ${state.caller?.operator} ${item.id} ${item.amount} ${"state" in item ? item.state + item.paid : ""}`;
 /** @type {(item: Item) => api.BankDecision | null} */
 const readChoice = (item) => JSON.parse(stored.get(nameChoice(item)) ?? "null");
 
@@ -47,7 +47,7 @@ export function drawFeeChoice(o) {
   const label = t("收款方实收的金额", "Amount that the payee has received");
   return h(
     "div.stack",
-    { id: `decide-${o.id}-${o.amount}` },
+    { id: `decide-${o.id}-${o.paid}` },
     drawChoice(o, "arrived", t("途中扣费", "Fee deducted")),
     d?.as === "arrived" && drawField(label, "arrived", { value: d.amount, inputmode: "decimal", oninput }),
   );
