@@ -110,7 +110,7 @@ type AuditBankEntry struct {
 
 	// Whole is the amount in the statement, if Amount is only the part that counts for this transfer or for none.
 	Whole int64 `json:"whole,omitempty"`
-	Fee   int64 `json:"fee,omitempty"` // what the bank has kept of a return; the transfer lacks that too
+	Fee   int64 `json:"fee,omitempty"` // what a bank has kept of a return or a payment; the transfer lacks that too
 }
 
 // AuditBalance is what a counterparty owes this region according to the statement of AuditEnd.BalanceMonth.

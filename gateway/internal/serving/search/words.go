@@ -101,8 +101,8 @@ func describePayer(p *admin.Payer, where string) admin.Words {
 
 var statusesZH = map[string]string{
 	client.PaymentRequested: "已受理", client.PaymentHeld: "已冻结", client.PaymentDeclined: "未受理",
-	client.PaymentCapturing: "扣款中", client.PaymentReleasing: "解冻中", client.PaymentReleased: "已解冻",
-	client.PaymentExpired: "已过期",
+	client.PaymentCapturing: "扣款中", client.PaymentCaptured: "已扣款", client.PaymentReleasing: "解冻中",
+	client.PaymentReleased: "已解冻", client.PaymentExpired: "已过期",
 }
 
 var noticeWords = map[string]admin.Words{

@@ -175,6 +175,9 @@ func (k *booking) assignReturn(e *ledger.BankEntry, id, stated string) error {
 			"matched and precedes this entry. If the payment is part of a batch, first keep that row and assign it.",
 			"流水 %q 不能作为 %.64q 的退回。请指明付款已匹配且早于该流水的指令（收款方指明划款）。如付款属于批量扣款，请先保留该行并计入。", e.Serial, id)
 	}
+	if a := findFeeBearer(t, number); a != nil && e.SumOpen() == k.sumReturnable(t, number, e)+a.Fee {
+		setFee(t, a, 0) // The bank has returned its fee too.
+	}
 	paid := k.sumReturnable(t, number, e)
 	amount := min(e.SumOpen(), paid)
 	fee, err := money.ParseOffice(cmp.Or(stated, "0"))

@@ -95,15 +95,17 @@ func (k *booking) release(t *ledger.OwnTransfer, chosen func(ledger.Allocation) 
 		if a.Amount > 0 {
 			k.lower(t)
 		}
-		if a.Amount > 0 && a.Fee > 0 {
-			t.Book.Orders[a.Order-1].Amount += a.Fee
-		}
 		e, amount := k.entries[a.Entry], max(a.Amount, -a.Amount)
+		step := ledger.BankStep{Kind: StepReopen, Entry: e.ID, Transfer: t.Reference, Amount: amount}
+		if a.Amount > 0 && a.Fee > 0 {
+			step.Fee = a.Fee
+			setFee(t, &a, 0)
+		}
 		if e.Rest, e.Why, e.Accepted = e.Rest+amount, WhyReversed, false; e.Rest >= e.Amount {
 			e.Rest, e.Transfer = 0, ""
 		}
 		k.changed[e.ID], k.touched[t.Reference] = true, true
-		k.c.Steps = append(k.c.Steps, ledger.BankStep{Kind: StepReopen, Entry: e.ID, Transfer: t.Reference, Amount: amount})
+		k.c.Steps = append(k.c.Steps, step)
 		return true
 	})
 }

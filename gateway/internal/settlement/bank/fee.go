@@ -14,24 +14,18 @@ import (
 // feeMax limits the harm of a mistyped amount, because the difference is paid again.
 const feeMax money.Amount = 200_00
 
-// recordArrival sets the fee of a paid order's last debit, so that the order counts with what the payee has received.
+// recordArrival sets the fee of a paid order, so that the order counts with what the payee has received.
 func (k *booking) recordArrival(id, stated string) error {
 	if k.in.Format < ledger.FormatResults { // Older nodes know only the fees of returns.
 		return refuse("Finish the upgrade of all nodes before you record a fee.", "请先完成所有节点的升级，再登记手续费。")
 	}
 	t, number := k.findOrder(id)
-	last := -1
-	for i := 0; number > 0 && i < len(t.Book.Allocations); i++ {
-		if t.Book.Allocations[i].Order == number {
-			last = i
-		}
-	}
-	if last < 0 || t.Book.Allocations[last].Amount < 0 || t.Book.SumUnpaid(number) > 0 {
+	a := findFeeBearer(t, number)
+	if a == nil || t.Book.SumUnpaid(number) > 0 {
 		return reject("%.64q is no paid order. Choose an order whose debit is matched in full, and has not come back.",
 			"%.64q 不是已付的指令。请选择扣款已全部匹配、且未被退回的指令。", id)
 	}
-	t.Book.Allocations = slices.Clone(t.Book.Allocations)
-	a, paid := &t.Book.Allocations[last], t.Book.SumPaid(number)
+	paid := t.Book.SumPaid(number)
 	arrived, err := money.ParseOffice(stated)
 	fee := a.Fee + paid - arrived
 	switch {
@@ -43,12 +37,34 @@ func (k *booking) recordArrival(id, stated string) error {
 		return refuse("The order %s already counts with %s.", "指令 %s 已按 %s 元计入。", id, paid)
 	}
 	k.lower(t)
-	t.Book.Orders[number-1].Amount += arrived - paid
-	a.Fee, k.changed[a.Entry] = fee, true
+	setFee(t, a, fee)
+	k.changed[a.Entry] = true
 	k.c.Steps = append(k.c.Steps, ledger.BankStep{
 		Kind: admin.AsArrived, Entry: a.Entry, Transfer: t.Reference, Order: number, Amount: arrived, Fee: fee,
 	})
 	return nil
+}
+
+// findFeeBearer returns the allocation that has an order's fee, or else that of its last debit. It returns nil if the
+// order has no debit, or has a return.
+func findFeeBearer(t *ledger.OwnTransfer, order int) *ledger.Allocation {
+	var bearer *ledger.Allocation
+	for i := 0; order > 0 && i < len(t.Book.Allocations); i++ {
+		switch a := &t.Book.Allocations[i]; {
+		case a.Order != order:
+		case a.Amount < 0:
+			return nil
+		case bearer == nil || bearer.Fee == 0:
+			bearer = a
+		}
+	}
+	return bearer
+}
+
+// setFee changes a debit's fee and its order together, so that no part of the order becomes unpaid.
+func setFee(t *ledger.OwnTransfer, debit *ledger.Allocation, fee money.Amount) {
+	t.Book.Orders[debit.Order-1].Amount += debit.Fee - fee
+	debit.Fee = fee
 }
 
 // sumListed returns an order's amount on its payment list, before any fee has lowered it.
