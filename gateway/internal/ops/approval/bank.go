@@ -64,6 +64,20 @@ func confirmsCopy(book *bank.Book, s ledger.BankStep, t *ledger.OwnTransfer) boo
 	return s.Kind == admin.AsCancel && !s.Assumed && t != nil && book.MayHaveCopy(t)
 }
 
+// describeFee says what a decision does with a bank's fee.
+func describeFee(s ledger.BankStep, t *ledger.OwnTransfer) admin.Words {
+	if s.Kind == bank.StepReopen {
+		return say("WARNING: the fee of ¥%s for transfer %s is removed. If it was deducted, record it again.",
+			"注意：划款 %[2]s 的手续费 ¥%[1]s 将被撤销。如确已扣收，须重新登记。", s.Fee, s.Transfer)
+	}
+	kept := say("WARNING: ¥%s is recorded as the bank's fee, and so has not reached the payee.",
+		"注意：¥%s 记为银行手续费，视为收款方未收到。", s.Fee)
+	if s.Kind == admin.AsArrived && t.Book.SumOrdered() < t.Amount {
+		return say("%s The fee can be paid again.", "%s该手续费可再次支付。", kept)
+	}
+	return kept
+}
+
 // describeRisks says what the approver must know about a decision. t is nil if the request changes no such transfer.
 func describeRisks(book *bank.Book, s ledger.BankStep, e *ledger.BankEntry, t *ledger.OwnTransfer) admin.Words {
 	var all admin.Words
@@ -105,13 +119,7 @@ func describeRisks(book *bank.Book, s ledger.BankStep, e *ledger.BankEntry, t *l
 		"WARNING: the entry %q has the account %q, which does not belong to %s.", "注意：流水 %q 的对方账号 %q 不属于%s。", e.Serial,
 		e.Account, peer)
 	add(s.Foreign && cancels, "Funding from a third party is no return.", "财政拨款不是退回。")
-	add(s.Fee > 0 && s.Kind == bank.StepReopen,
-		"WARNING: the fee of ¥%s for transfer %s is removed. If it was deducted, record it again.",
-		"注意：划款 %[2]s 的手续费 ¥%[1]s 将被撤销。如确已扣收，须重新登记。", s.Fee, s.Transfer)
-	add(s.Fee > 0 && s.Kind != bank.StepReopen,
-		"WARNING: ¥%s is recorded as the bank's fee, and so has not reached the payee.",
-		"注意：¥%s 记为银行手续费，视为收款方未收到。", s.Fee)
-	add(s.Kind == admin.AsArrived && t.Book.SumOrdered() < t.Amount, "The fee can be paid again.", "该手续费可再次支付。")
+	add(s.Fee > 0, "%s", "%s", describeFee(s, t))
 	twin := cmp.Or(append(book.ListTwins(e), new(ledger.BankEntry))...)
 	add(s.Repeated && twin.ID != "",
 		"WARNING: the entries %q and %q have the same day, amount and reference. If they are one row from two downloads, "+

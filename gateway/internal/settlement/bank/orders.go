@@ -209,7 +209,8 @@ func (b *Book) findRepeatedShare(e *ledger.BankEntry, t *ledger.OwnTransfer) mon
 func (b *Book) listAmounts(t *ledger.OwnTransfer) []money.Amount {
 	amounts := []money.Amount{t.Amount, t.Amount - t.Book.SumAllocated(), b.available[t] - t.Book.SumOrdered()}
 	for i, o := range t.Book.Orders {
-		if amounts = append(amounts, sumListed(t, i+1), o.Amount, t.Book.SumUnpaid(i+1)); o.List != "" && t.Book.SumUnpaid(i+1) > 0 {
+		amounts = append(amounts, sumListed(t, i+1), o.Amount, t.Book.SumUnpaid(i+1))
+		if o.List != "" && t.Book.SumUnpaid(i+1) > 0 {
 			amounts = append(amounts, b.lists[o.List])
 		}
 		amounts = append(amounts, b.listBatches(t, i+1)...)
