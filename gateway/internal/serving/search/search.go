@@ -171,9 +171,11 @@ func (f *Finder) findWord(ctx context.Context) {
 			f.tryPayment(r.ID)
 		}
 	}
+	rejected, err := ClosedRequestsOfBill(f.View, f.Ask.GetWord(), 1)
+	f.keepError(err)
 	// No index has declined holds, the visits of holds, or persons of whom a payment keeps only the masked number.
 	texts := append([]string{f.Ask.GetWord()}, f.who.Numbers...)
-	byMask := f.who.Certain || f.who.Mask != "" && len(f.ids) == 0
+	byMask := f.who.Certain || f.who.Mask != "" && len(f.ids)+len(requests)+len(rejected) == 0
 	if byMask {
 		texts = append(texts, f.who.Mask)
 	}

@@ -23,10 +23,12 @@ import { drawNewest, linkList, loadNewest, newest, readTypedReason } from "./fin
 const answer = new Answer();
 /** The last search, with the address that it has left. @type {{ values: Record<string, string>, address: string }} */
 let last = { values: {}, address: "" };
+let askedWord = "";
 let formNumber = 0; // a new one drops what was typed
 
 /** @type {(values: Record<string, string>) => Promise<boolean>} */
 function askNode({ reason, ...search }) {
+  askedWord = search.word ?? "";
   answer.clear();
   persons.clear();
   newest.clear();
@@ -177,9 +179,8 @@ function sumUp({ payments, requests = [], missing, more, invalid }) {
     "被拒绝的请求只能在就医地按账单或请求编号查找。",
     " A rejected request is found only in the visit region, by its bill or request ID.",
   );
-  const word = last.values.word;
   const isBill =
-    requests.length > 0 || payments.some((c) => [c.payment_id, c.bill_id, c.result.request_id].includes(word));
+    requests.length > 0 || payments.some((c) => [c.payment_id, c.bill_id, c.result.request_id].includes(askedWord));
   if (count > 0) return t(`找到 ${count} 笔。`, `Results: ${count}.`) + (isBill ? "" : rejected);
   return missing.length > 0
     ? t(
