@@ -40,7 +40,7 @@ func (b *BankTransfer) SumUnpaid(order int) money.Amount {
 	return b.Orders[order-1].Amount - b.SumPaid(order)
 }
 
-// SumOrdered returns what the bank has paid or may still pay. Only a cancellation lowers it.
+// SumOrdered returns what the bank has paid or may still pay. Only a cancellation or a fee lowers it.
 func (b *BankTransfer) SumOrdered() money.Amount {
 	var sum money.Amount
 	for i := range b.Orders {

@@ -2,8 +2,8 @@
 // bank statements with the transfers of settlements and rounds alike. The gateway has no connection to a bank.
 //
 // An order records each payment that the bank may make, and an allocation gives a part of a bank entry to a transfer.
-// A statement allocates only what is certain, and operators decide about the rest. Nothing but their cancellation of an
-// order makes money payable again.
+// A statement allocates only what is certain, and operators decide about the rest. Money becomes payable again only
+// when they cancel an order, or record a fee that a bank has deducted from it.
 //
 // The command line and the Money page show the same messages. These therefore name an entry by its serial number and a
 // region by its name, and name a command only about an ID that somebody has typed.
